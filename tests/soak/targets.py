@@ -73,6 +73,8 @@ def simulations():
         option = "" if name == "classic" else f"--{name}"
         yield simulation(f"core.{name}", "core/sim_random", option + " --seed {seed}")
         yield simulation(f"sliced.{name}", "core/sim_sliced", option + " --seed {seed}")
+        rejected = option + " --rejected-inputs --seed {seed}"
+        yield simulation(f"rejected.{name}", "core/sim_random", rejected)
     for name, options in RAFTLOG_WORKLOADS.items():
         yield simulation(f"raftlog.{name}", "raftlog/raftlog_sim", "{seed} {seed} " + options)
     # It fails unless it also detects each missing rule, which can take thousands of seeds.

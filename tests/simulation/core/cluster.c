@@ -13,6 +13,12 @@
 #include "tests/simulation/core/wire.h"
 #include "tests/unit/rpc/dump.h"
 
+enum {
+    REJECTED_INPUTS_PER_MILLE = 300,
+    /* Far more than all clients and groups of a run can propose in one millisecond. */
+    REJECTIONS_PER_MS_MAX = 1000,
+};
+
 static void submit(struct sim *sim, struct machine *machine);
 
 /* ---- Batches ---- */
@@ -37,16 +43,42 @@ static void drop_batches(struct machine *machine)
     machine->own->flight = NULL;
 }
 
+/* A real log that has rejected a proposal cannot recover before the event loop runs again, so it
+ * also rejects a repeat. The draw therefore depends only on the seed and the time. */
+static bool is_input_rejected(const struct sim *sim)
+{
+    if (!sim->faults->rejects_inputs || sim->stage != STAGE_CHAOS) {
+        return false;
+    }
+    struct rng rng = {.state = (sim->seed << 32) + (uint64_t)sim->now_ms};
+    return rng_per_mille(&rng, REJECTED_INPUTS_PER_MILLE);
+}
+
+/* Fails the run if the machine keeps proposing. The count is per millisecond and not per input, so
+ * that it also covers a timer without a delay. */
+static void reject(struct sim *sim, struct machine *machine, uint64_t number, bool is_full)
+{
+    struct machine_private *own = machine->own;
+    if (own->rejected_ms != sim->now_ms) {
+        own->rejected_ms = sim->now_ms;
+        own->rejected_count = 0;
+    }
+    own->rejected_count++;
+    if (own->rejected_count > REJECTIONS_PER_MS_MAX) {
+        sim_fail(sim, "n%d keeps proposing what the log rejects", machine->at + 1);
+    }
+    coordinator_proposal_rejected(machine->core, number, is_full, sim->now_ms);
+}
+
 static void propose(struct sim *sim, struct machine *machine, const struct effect *effect)
 {
     struct cluster *cluster = sim->cluster;
     if (machine->term != 0 && !machine->own->is_elected) {
-        coordinator_proposal_rejected(machine->core, effect->number, false, sim->now_ms);
+        reject(sim, machine, effect->number, /*is_full=*/false);
         return;
     }
-    if (rng_per_mille(&sim->rng, cluster->rejecting)) {
-        coordinator_proposal_rejected(machine->core, effect->number, !cluster->rejects_as_follower,
-                                      sim->now_ms);
+    if (is_input_rejected(sim) || rng_per_mille(&sim->rng, cluster->rejecting)) {
+        reject(sim, machine, effect->number, !cluster->rejects_as_follower);
         return;
     }
     if (sim_has_kafka_clients(sim)) {

@@ -20,6 +20,7 @@ struct faults {
     bool rejects, is_slow, jumps_wall, loses_wall;
     bool snapshots, installs;
     bool breaks_channels;
+    bool rejects_inputs; /* set by --rejected-inputs, and not by the seed */
     /* Faults of runs that have subscribers. */
     bool loses_responses, delays, reorders, computes_late;
 };
@@ -52,6 +53,8 @@ struct machine_private {
     struct buf snapshot;
     uint64_t snapshot_index, snapshot_position;
     int64_t computed_ms; /* at this time all jobs that the machine has given to the pool are done */
+    int64_t rejected_ms; /* when the log last rejected a proposal of the machine */
+    int rejected_count;  /* how many it has rejected in that millisecond */
 };
 
 struct cluster {
@@ -120,10 +123,20 @@ enum kind {
     KIND_STREAMS,     /* only the readers of a stream; for sim_run_streams() */
     KIND_LATEST       /* also groups with start=latest */
 };
-void sim_run(struct sim *sim, uint64_t seed, enum kind kind, bool has_quirks, bool is_traced);
+/* What the command line decides. */
+struct run_options {
+    enum kind kind;
+    bool has_quirks;
+    bool rejects_inputs;
+    bool is_traced;
+};
+void sim_run(struct sim *sim, uint64_t seed, struct run_options options);
 /* Adds to [counts] what has occurred. */
 struct stream_counts;
-void sim_run_streams(struct sim *sim, uint64_t seed, bool is_traced, struct stream_counts *counts);
+void sim_run_streams(struct sim *sim,
+                     uint64_t seed,
+                     struct run_options options,
+                     struct stream_counts *counts);
 /* Runs the next event or tick. Returns false if there is none until [end_ms]. */
 bool stages_run_next(struct sim *sim, int64_t end_ms);
 void stages_run_until(struct sim *sim, int64_t end_ms);

@@ -8,7 +8,8 @@
  * protocols, and shards that are split, merged and sealed), --latest (start=latest) or --policy
  * (settings, pauses, seeks, pins and drains). --streams has the readers of a stream instead.
  *
- * With --no-quirks after KIND, no subscriber has quirks (clients/quirks.h). */
+ * With --no-quirks after KIND, no subscriber has quirks (clients/quirks.h). With
+ * --rejected-inputs after these, the log rejects all proposals of many inputs. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,6 +34,7 @@ struct sums {
 
 static enum kind kind = KIND_CLASSIC;
 static bool has_quirks = true;
+static bool rejects_inputs;
 
 static void on_broken_invariant(const char *condition, const char *file, int line, const char *func)
 {
@@ -43,10 +45,16 @@ static void on_broken_invariant(const char *condition, const char *file, int lin
 static void run(struct sums *sums, uint64_t seed, bool is_traced)
 {
     struct sim sim;
+    struct run_options options = {
+        .kind = kind,
+        .has_quirks = has_quirks,
+        .rejects_inputs = rejects_inputs,
+        .is_traced = is_traced,
+    };
     if (kind == KIND_STREAMS) {
-        sim_run_streams(&sim, seed, is_traced, &sums->stream);
+        sim_run_streams(&sim, seed, options, &sums->stream);
     } else {
-        sim_run(&sim, seed, kind, has_quirks, is_traced);
+        sim_run(&sim, seed, options);
     }
     sums->runs++;
     sums->simulated_ms += sim.now_ms;
@@ -79,20 +87,33 @@ static void run_in_child(struct sums *sums, uint64_t seed)
     }
 }
 
+/* The classic workload has no option of its own. */
+static enum kind kind_of_option(const char *option)
+{
+    if (strcmp(option, "--subscribers") == 0) {
+        return KIND_SUBSCRIBERS;
+    }
+    if (strcmp(option, "--mixed") == 0) {
+        return KIND_MIXED;
+    }
+    if (strcmp(option, "--latest") == 0) {
+        return KIND_LATEST;
+    }
+    if (strcmp(option, "--policy") == 0) {
+        return KIND_POLICY;
+    }
+    if (strcmp(option, "--streams") == 0) {
+        return KIND_STREAMS;
+    }
+    return KIND_CLASSIC;
+}
+
 int main(int argc, char **argv)
 {
     struct sums sums = {0};
     ensure_set_hook(on_broken_invariant);
-    if (argc > 1 && strcmp(argv[1], "--subscribers") == 0) {
-        kind = KIND_SUBSCRIBERS;
-    } else if (argc > 1 && strcmp(argv[1], "--mixed") == 0) {
-        kind = KIND_MIXED;
-    } else if (argc > 1 && strcmp(argv[1], "--latest") == 0) {
-        kind = KIND_LATEST;
-    } else if (argc > 1 && strcmp(argv[1], "--policy") == 0) {
-        kind = KIND_POLICY;
-    } else if (argc > 1 && strcmp(argv[1], "--streams") == 0) {
-        kind = KIND_STREAMS;
+    if (argc > 1) {
+        kind = kind_of_option(argv[1]);
     }
     if (kind != KIND_CLASSIC) {
         argc--;
@@ -100,6 +121,11 @@ int main(int argc, char **argv)
     }
     if (argc > 1 && strcmp(argv[1], "--no-quirks") == 0) {
         has_quirks = false;
+        argc--;
+        argv++;
+    }
+    if (argc > 1 && strcmp(argv[1], "--rejected-inputs") == 0) {
+        rejects_inputs = true;
         argc--;
         argv++;
     }
@@ -111,7 +137,7 @@ int main(int argc, char **argv)
     if (argc < 3 + is_apart) {
         fprintf(stderr,
                 "usage: %s [--subscribers | --mixed | --latest | --policy | --streams] "
-                "[--no-quirks] [--fork] FIRST COUNT | --seed N [--trace]\n",
+                "[--no-quirks] [--rejected-inputs] [--fork] FIRST COUNT | --seed N [--trace]\n",
                 argv[0]);
         return 2;
     }

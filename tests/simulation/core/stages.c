@@ -153,9 +153,10 @@ static void end_members(struct sim *sim)
 
 /* ---- Setup and teardown ---- */
 
-static void begin(struct sim *sim, uint64_t seed, enum kind kind, bool has_quirks, bool is_traced)
+static void begin(struct sim *sim, uint64_t seed, struct run_options options)
 {
-    *sim = (struct sim){.seed = seed, .is_traced = is_traced};
+    enum kind kind = options.kind;
+    *sim = (struct sim){.seed = seed, .is_traced = options.is_traced};
     sim->rng.state = seed * UINT64_C(0x2545f4914f6cdd1d) + 1;
     sim->faults = calloc(1, sizeof *sim->faults);
     ensure(sim->faults != NULL);
@@ -172,7 +173,8 @@ static void begin(struct sim *sim, uint64_t seed, enum kind kind, bool has_quirk
     } else if (kind == KIND_STREAMS) {
         options_draw_streams(sim);
     }
-    sim->options.has_quirks = has_quirks;
+    sim->options.has_quirks = options.has_quirks;
+    sim->faults->rejects_inputs = options.rejects_inputs;
     sim->now_ms = 1000;
     sim->wire = calloc(1, sizeof *sim->wire);
     ensure(sim->wire != NULL);
@@ -221,9 +223,9 @@ static void end(struct sim *sim)
     free(sim->faults);
 }
 
-void sim_run(struct sim *sim, uint64_t seed, enum kind kind, bool has_quirks, bool is_traced)
+void sim_run(struct sim *sim, uint64_t seed, struct run_options options)
 {
-    begin(sim, seed, kind, has_quirks, is_traced);
+    begin(sim, seed, options);
     standalones_create_topics(sim);
     stages_run_until(sim, sim->options.chaos_ms);
     sim_trace(sim, "---- recovery");
@@ -245,10 +247,14 @@ void sim_run(struct sim *sim, uint64_t seed, enum kind kind, bool has_quirks, bo
     sim->now_ms = ms;
 }
 
-void sim_run_streams(struct sim *sim, uint64_t seed, bool is_traced, struct stream_counts *counts)
+void sim_run_streams(struct sim *sim,
+                     uint64_t seed,
+                     struct run_options options,
+                     struct stream_counts *counts)
 {
     static struct stream stream;
-    begin(sim, seed, KIND_STREAMS, /*has_quirks=*/false, is_traced);
+    options.has_quirks = false;
+    begin(sim, seed, options);
     lossy_rpc_open(sim);
     stream_start(sim, &stream, counts);
     stages_run_until(sim, sim->options.chaos_ms);
