@@ -47,8 +47,9 @@ struct driver {
     uint64_t node_id;
     struct cluster_identity cluster_identity; /* known at the latest when a leader is */
     uint64_t leader_id;                       /* as the log reports; 0: no known leader */
-    uint64_t leader_changes;
-    int64_t leader_lost_ms; /* when [leader_id] last became 0 */
+    uint64_t leader_changes; /* the number of terms in which this node has known a leader */
+    uint64_t leader_term;    /* the last of these terms */
+    int64_t leader_lost_ms;  /* when [leader_id] last became 0 */
     int64_t election_timeout_ms;
     int64_t polled_ms;   /* when the loop last ran, by the monotonic clock */
     bool is_draining;    /* the effects of an input are being executed */

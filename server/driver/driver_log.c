@@ -93,9 +93,7 @@ static void on_leader(void *ctx, uint64_t node_id)
     struct driver *driver = ctx;
     int64_t now_ms = driver_begin_input(driver);
     if (driver->leader_id != node_id) {
-        if (node_id != 0) {
-            driver->leader_changes++;
-        } else {
+        if (node_id == 0) {
             driver->leader_lost_ms = now_ms;
         }
         log_event(LOG_LEVEL_INFO, "leader node=%llu", (unsigned long long)node_id);
@@ -105,6 +103,12 @@ static void on_leader(void *ctx, uint64_t node_id)
     if (driver->log != NULL) {
         raftlog_stats(driver->log, &stats);
         copy_cluster_identity(driver);
+    }
+    /* A follower forgets a leader whose messages are late, and then finds it again in the same
+     * term. That is no change of leader. */
+    if (node_id != 0 && stats.term != driver->leader_term) {
+        driver->leader_term = stats.term;
+        driver->leader_changes++;
     }
     coordinator_leader(driver->coordinator, node_id, stats.term, now_ms);
     driver_end_input(driver, now_ms);

@@ -31,7 +31,8 @@ add_executable(test_server
     net/test_loop_budget.c)
 target_link_libraries(test_server PRIVATE server PkgConfig::JANSSON PkgConfig::CRITERION)
 target_link_options(test_server PRIVATE
-    LINKER:--wrap=raftlog_propose,--wrap=raftlog_close,--wrap=raftlog_open,--wrap=raftlog_cluster_identity)
+    LINKER:--wrap=raftlog_propose,--wrap=raftlog_close,--wrap=raftlog_open,--wrap=raftlog_cluster_identity
+    LINKER:--wrap=raftlog_stats)
 add_test(NAME server.unit COMMAND test_server)
 
 add_executable(test_dispatch net/fixture.c kafka/test_dispatch.c)

@@ -1,4 +1,5 @@
-/* Closing the log, and a log with a newer feature level. The linker replaces raftlog with stubs. */
+/* Closing the log, a log with a newer feature level, and the count of leader changes. The linker
+ * replaces raftlog with stubs. */
 #include <criterion/criterion.h>
 
 #include "server/config/config.h"
@@ -100,16 +101,21 @@ uint64_t __wrap_raftlog_cluster_identity(const struct raftlog *log)
     return 1;
 }
 
-/* Opens a driver, and returns a record that raises the level beyond this build. */
-static struct span open_before_a_higher_level(void)
+static void open_driver(void)
 {
-    static struct buf records;
     struct config config;
     config_init(&config);
     struct coordinator_limits limits = config_limits(&config);
     cr_assert_eq(uv_loop_init(&loop), 0);
     driver_init(&driver, &loop, &limits, 1, (struct driver_events){0});
     cr_assert_eq(driver_log_open(&driver, &(struct raftlog_options){0}, NULL, 0), START_OK);
+}
+
+/* Opens a driver, and returns a record that raises the level beyond this build. */
+static struct span open_before_a_higher_level(void)
+{
+    static struct buf records;
+    open_driver();
     record_append(&records, RECORD_FEATURE_LEVEL,
                   &(struct record_feature_level){feature_level_highest + 1});
     return buf_span(&records);
@@ -129,4 +135,43 @@ Test(driver, ends_at_a_snapshot_with_a_higher_level, .exit_code = 78)
     state_encode(state_freeze(state), &snapshot);
     buf_put_u8(&snapshot, 255); /* a row that this build does not know */
     log_events->restore(&driver, buf_span(&snapshot));
+}
+
+/* ---- Leader changes ---- */
+
+static uint64_t log_term;
+
+__typeof__(raftlog_stats) __wrap_raftlog_stats;
+
+void __wrap_raftlog_stats(const struct raftlog *log, struct raftlog_stats *stats)
+{
+    (void)log;
+    *stats = (struct raftlog_stats){.term = log_term};
+}
+
+static void report_leader(uint64_t node_id, uint64_t term)
+{
+    log_term = term;
+    log_events->leader(&driver, node_id);
+}
+
+Test(driver, counts_the_leader_of_each_term_once)
+{
+    static char memory; /* of a log that nobody looks at */
+    open_driver();
+    driver.log = (struct raftlog *)(void *)&memory;
+    report_leader(2, TERM);
+    cr_assert_eq(driver.leader_changes, 1);
+
+    report_leader(0, TERM);
+    cr_assert(driver_expects_leader(&driver));
+    report_leader(2, TERM);
+    cr_assert_eq(driver.leader_changes, 1, "its heartbeats were only late");
+
+    report_leader(0, TERM + 1);
+    report_leader(2, TERM + 1);
+    cr_assert_eq(driver.leader_changes, 2, "the same node has won another election");
+
+    report_leader(3, TERM + 5);
+    cr_assert_eq(driver.leader_changes, 3, "terms without a leader do not count");
 }
