@@ -102,9 +102,12 @@ static void check_replication(const struct subject *node, const struct node_repl
         return;
     }
     bool has_lasted = own->lag_ms > GRACE_MS + election_ms;
+    /* The cluster has a leader. A node that knows none may be cut off from it, but may also be
+     * catching up, with the heartbeats queued behind its backlog. */
+    const char *condition =
+        own->leader_id == 0 ? "does not hear from the leader in time" : "is behind the leader";
     add(node, has_lasted ? CLUSTER_NODE_BEHIND : CLUSTER_NODE_NOT_READY,
-        "The node %s. It is at index %llu of %llu, and has not been current for %llu s",
-        own->leader_id == 0 ? "has no leader" : "is behind the leader",
+        "The node %s. It is at index %llu of %llu, and has not been current for %llu s", condition,
         index_of(node, node->node_id), index_of(node, leader_id),
         (unsigned long long)own->lag_ms / 1000);
 }

@@ -18,14 +18,17 @@ def findings(report):
 
 
 class Readiness(reports.Case):
-    def test_a_follower_without_a_leader(self):
+    def test_a_follower_that_does_not_hear_from_the_leader(self):
         self.prepare(3)
         faults = peer_faults.PeerFaults(self, self.cluster)
         self.node = self.cluster.start()
         victim, self.node = self.followers()
         faults.block(self.cluster.ids, [victim], [peer_faults.RAFT])
         report = self.until_alarms(("node_behind", str(victim)))
-        self.assertRegex(report["findings"][0]["message"], r"no leader\. It is at index \d+ of")
+        finding = report["findings"][0]
+        self.assertRegex(finding["message"], r"hear from the leader in time\. It is at index \d+")
+        for cause in ("catching up", "link", "CPU", "disk", "peer port"):
+            self.assertIn(cause, finding["advice"])
 
     def test_the_faults_of_a_node_without_an_admin_port(self):
         self.prepare(3)
