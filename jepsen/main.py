@@ -158,7 +158,7 @@ def describe_run(options, suite, seed, extra):
         "faults": [fault.name for fault in faults_of(options, suite)],
         "skipped": skipped_faults(options, suite),
         "floors": floors_of(options, suite),
-        "timed": suite.is_timed and not is_short(options, suite),
+        "timed": is_timed(options, suite),
         "each_client": suite.checks_each_client,
         "observe_lag_ms": 2000 if is_short(options, suite) else 500,
         "calm": not faults_of(options, suite),
@@ -186,6 +186,10 @@ def is_short(options, suite):
     """Whether this is a short run, as in .ci/full. Its machine may be busy, so it checks no
     times."""
     return options.time is not None and options.time < suite.seconds
+
+
+def is_timed(options, suite):
+    return suite.is_timed and not is_short(options, suite)
 
 
 def floors_of(options, suite):
@@ -220,8 +224,11 @@ def run_suite(options, suite, seed, out):
         with lab:
             running = start_clients(options, lab, suite, seed, writer, out)
             write_options(options, suite, seed, out, running)
-            schedule = Schedule(lab, faults_of(options, suite), seed, writer, running)
-            schedule.run(options.time or suite.seconds, each_once=suite.checks_each_client)
+            faults = faults_of(options, suite)
+            schedule = Schedule(
+                lab, faults, seed, writer, running, is_timed=is_timed(options, suite)
+            )
+            schedule.run(options.time or suite.seconds, each_once=suite.has_each_fault_once)
             load.append(machine_load())
             if running is not None:
                 problems += final_reads(running)

@@ -30,9 +30,10 @@ class Suite:
     seconds: int = 180  # of the phase with faults
     is_timed: bool = True  # whether the length of an unavailability is checked
     session_ms: int = 6000  # of Kafka clients; at least the shortest that the nodes allow
-    # Clients get no faults of their own, and none may be interrupted (checkers/pauses.py). Each
-    # fault comes once, and in full, so [seconds] is only an estimate.
+    # Clients get no faults of their own, and none may be interrupted (checkers/pauses.py).
     checks_each_client: bool = False
+    # Each fault comes once, and in full, so [seconds] is only an estimate.
+    has_each_fault_once: bool = False
 
     @property
     def has_kafka(self):
@@ -154,6 +155,21 @@ SUITES = {
             seconds=1500,
             session_ms=minority.SESSION_S * 1000,
             checks_each_client=True,
+            has_each_fault_once=True,
+        ),
+        Suite(
+            "backlog",
+            "commits wait for a follower that catches up over a slow link or with little CPU",
+            ("backlog",),
+            workloads=("probe", "commits"),
+            commits_per_s=50,
+            # The log keeps the whole backlog, so that the follower gets no snapshot instead.
+            settings={
+                "raft.snapshot.threshold.bytes": 64 << 20,
+                "raft.snapshot.trailing.bytes": 64 << 20,
+            },
+            seconds=60,
+            has_each_fault_once=True,
         ),
         Suite(
             "security",

@@ -3,6 +3,7 @@
 import fnmatch
 
 from jepsen.nemesis import (
+    backlog,
     changes,
     clients,
     clocks,
@@ -44,6 +45,7 @@ FAMILIES = {
         changes,
         disaster,
         minority,
+        backlog,
     )
 }
 FAULTS = {fault.name: fault for faults in FAMILIES.values() for fault in faults}

@@ -7,6 +7,7 @@ everything about it.
     prepare()   waits for its moment and decides; may take seconds, and does no harm. False: not
                 possible now (for example because there is no snapshot to damage)
     begin()     does the harm, at once; returns its parameters for the history, "targets" among them
+    play()      takes the further steps of a fault that has several; it lasts until this returns
     tick()      called every TICK_S while it lasts
     end()       ends the harm, at once; may return more for the history
     recover()   brings back what did not come back by itself, and waits for it
@@ -43,6 +44,9 @@ class Fault:
 
     def begin(self):
         raise NotImplementedError
+
+    def play(self, is_timed):
+        """[is_timed]: whether it may check anything that a busy machine could make fail."""
 
     def tick(self):
         pass

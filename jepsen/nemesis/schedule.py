@@ -35,9 +35,10 @@ class ActiveFault:
 
 class Schedule:
     """[faults]: their classes. [writer]: a history.Writer. [running]: the workloads, or None. [say]
-    prints a line of progress."""
+    prints a line of progress. [is_timed]: see Fault.play()."""
 
-    def __init__(self, lab, faults, seed, writer, running=None, say=print):
+    def __init__(self, lab, faults, seed, writer, running=None, say=print, is_timed=False):
+        self.is_timed = is_timed
         self.lab = lab
         self.faults = list(faults)
         self.writer = writer
@@ -177,6 +178,7 @@ class Schedule:
         )
         began_s = time.monotonic()
         self.active.append(ActiveFault(fault, self.begun_count, began_s, began_s + seconds))
+        self._guarded(fault.name, lambda: fault.play(self.is_timed))
 
     def _end(self, active):
         fault = active.fault
