@@ -25,6 +25,10 @@ class UpgradeTest(LifecycleTest):
     def levels(self):
         return json.loads(self.ctl("upgrade", "status", "-o", "json"))
 
+    def nodes_down(self):
+        cluster = http_api.get(self.cluster, self.cluster.wait_leader(), "/v1/cluster").json
+        return [node["id"] for node in cluster["nodes"] if not node["up"]]
+
     def finish(self):
         return rosterctl("-b", self.bootstrap(), "upgrade", "finish")
 
@@ -178,7 +182,7 @@ class UpgradeTest(LifecycleTest):
         follower = 1 + self.cluster.wait_leader() % 3
         self.assertEqual(self.cluster.kill(follower, signal.SIGTERM), 0)
         self.wait(
-            lambda: [node["id"] for node in self.levels()["nodes"] if not node["up"]] == [follower],
+            lambda: self.nodes_down() == [follower],
             10,
             "the node is not shown as down",
         )
