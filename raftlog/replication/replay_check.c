@@ -103,7 +103,9 @@ bool raftlog_replay_check_open(struct raftlog *log, char *message, size_t len)
      * intact, and a start without it would skip the check. */
     if (rv == -EIO) {
         log_file_error(log, rv);
-    } else if (rv != 0) {
+        rv = hash_file_read(check->dir, &check->expected); /* perhaps only a sync has failed */
+    }
+    if (rv != 0) {
         return disk_error_format(message, len, rv, "cannot use %s/state_hash", check->dir);
     }
     return true;
