@@ -14,12 +14,20 @@ _Static_assert((int)GUARD_CHUNK_ENTRIES_MAX == (int)PEER_MESSAGE_ENTRIES_MAX &&
                    (int)GUARD_CHUNK_BYTES_MAX == (int)PEER_MESSAGE_ENTRIES_BYTES_MAX,
                "the longest AppendEntries that the guard sends must pass the receiver's checks");
 
+enum { LIBRAFT_KEPT_MESSAGES = 3 }; /* its UV__CLIENT_MAX_PENDING */
+
+/* [peer] may be NULL. */
+static bool is_dialed(const struct raftlog *log, const struct peer *peer)
+{
+    bool has_address = peer != NULL && peer->address.port != 0;
+    return has_address && raftlog_members_is_dialed(log, peer);
+}
+
 bool raftlog_network_find(void *ctx, uint64_t node_id, struct dial_target *target)
 {
     struct raftlog *log = ctx;
     const struct peer *peer = raftlog_members_find(log, node_id);
-    bool has_address = peer != NULL && peer->address.port != 0;
-    if (!has_address || !raftlog_members_is_dialed(log, peer)) {
+    if (!is_dialed(log, peer)) {
         return false;
     }
     *target = (struct dial_target){.node_id = node_id,
@@ -268,36 +276,68 @@ void raftlog_network_attach(struct raftlog *log)
     log->io.send = send_message;
 }
 
-static void on_preconnected(struct raft_io_send *request, int status)
+static void on_no_op_sent(struct raft_io_send *request, int status)
 {
     (void)status;
     free(request);
 }
 
-/* libraft dials only for a message. Every node ignores a rejected vote of term 0. */
-static void preconnect(struct raftlog *log, uint64_t node_id)
+/* Sends a message that every node ignores, a rejected vote of term 0. libraft dials for it, unless
+ * it is connected. */
+static void send_no_op(struct raftlog *log, uint64_t node_id)
 {
     struct raft_message message = {.type = RAFT_IO_REQUEST_VOTE_RESULT, .server_id = node_id};
     struct raft_io_send *request = memory_new(sizeof *request);
-    if (send_message(&log->io, request, &message, on_preconnected) != 0) {
+    int rv;
+    if (is_dialed(log, raftlog_members_find(log, node_id))) {
+        rv = send_message(&log->io, request, &message, on_no_op_sent);
+    } else {
+        message.server_address = "none"; /* a new address makes libraft drop what it has queued */
+        rv = log->send(&log->io, request, &message, on_no_op_sent);
+    }
+    if (rv != 0) {
         free(request);
+    }
+}
+
+/* L23 (pinned entries): after a failed dial, libraft keeps the last messages to that node, and with
+ * them their entries. Its table of references then grows with every later entry, for as long as the
+ * node is down. So other messages take their place. */
+static void release_unwritten(struct raftlog *log)
+{
+    raft_id id = guard_flow_next_receiver(&log->guard, 0);
+    for (; id != 0; id = guard_flow_next_receiver(&log->guard, id)) {
+        const struct peer *peer = raftlog_members_find(log, id);
+        if (peer != NULL && peer->connected_boot_id != 0) {
+            continue;
+        }
+        for (int i = 0; i < LIBRAFT_KEPT_MESSAGES; i++) {
+            send_no_op(log, id);
+        }
     }
 }
 
 /* Followers send each other nothing until an election. Connecting in advance keeps the handshakes
  * out of the failover time. */
-void raftlog_network_tick(struct raftlog *log)
+static void preconnect(struct raftlog *log)
 {
-    bool is_running = log->is_started && !log->is_closing;
-    if (!is_running || log->raft.state != RAFT_FOLLOWER) {
-        return;
-    }
     for (size_t i = 0; i < log->peers.count; i++) {
         const struct peer *peer = &log->peers.items[i];
         bool is_reachable = peer->address.port != 0 && peers_is_active(peer, uv_now(log->loop));
         if (is_reachable && peer->id != log->guard.leader_id) {
-            preconnect(log, peer->id);
+            send_no_op(log, peer->id);
         }
+    }
+}
+
+void raftlog_network_tick(struct raftlog *log)
+{
+    if (!log->is_started || log->is_closing) {
+        return;
+    }
+    release_unwritten(log);
+    if (log->raft.state == RAFT_FOLLOWER) {
+        preconnect(log);
     }
 }
 

@@ -17,8 +17,8 @@ struct guard_unwritten {
     struct raft_io_send *inner; /* libraft's */
     raft_io_send_cb cb;
     struct guard *guard;
-    /* An id, and not an index into the configuration. libraft never completes its last messages to
-     * a dead node, and the node that replaces it must not wait for them. */
+    /* An id, and not an index into the configuration. libraft keeps its last messages to a dead
+     * node, and the node that replaces it must not wait for them. */
     raft_id to;
     raft_term term;
     raft_index last_index;
@@ -78,7 +78,7 @@ static void on_written(struct raft_io_send *request, int status)
  * a follower that has lost its disk would vote too early: G8 (rejoin). */
 static int hold_back(struct guard *guard, raft_id to)
 {
-    /* Otherwise libraft would try again with each new entry, and list the whole backlog for it. */
+    /* Otherwise libraft would repeat a probe with each new entry, and list the whole backlog. */
     struct raft_progress *progress = guard_progress_of(guard->raft, to);
     if (progress != NULL) {
         progress->last_send = guard->io->time(guard->io);
@@ -116,4 +116,42 @@ int guard_flow_send(struct guard *guard,
         free(unwritten);
     }
     return rv;
+}
+
+raft_id guard_flow_next_receiver(const struct guard *guard, raft_id after)
+{
+    raft_id next = 0;
+    const struct guard_unwritten *unwritten;
+    LIST_FOREACH (unwritten, &guard->unwritten, link) {
+        bool is_lowest = next == 0 || unwritten->to < next;
+        if (unwritten->to > after && is_lowest) {
+            next = unwritten->to;
+        }
+    }
+    return next;
+}
+
+/* ---- On the follower ---- */
+
+static void on_responded(struct raft_io_send *request, int status)
+{
+    (void)status;
+    free(request);
+}
+
+/* libraft responds to new entries when it has written them. No heartbeat comes between full
+ * messages, so a slow disk would make the leader step down for lack of contact. */
+void guard_flow_respond(struct guard *guard, const struct raft_message *full)
+{
+    const struct raft *raft = guard->raft;
+    /* The same as the response to a repeated message. G3 (clamped acknowledgements) applies. */
+    struct raft_message response = {
+        .type = RAFT_IO_APPEND_ENTRIES_RESULT,
+        .server_id = full->server_id,
+        .server_address = full->server_address,
+        .append_entries_result = {.term = raft->current_term, .last_log_index = raft->last_stored}};
+    struct raft_io_send *request = memory_new(sizeof *request);
+    if (guard->io->send(guard->io, request, &response, on_responded) != 0) {
+        free(request);
+    }
 }

@@ -67,8 +67,14 @@ void guard_network_receive(struct raft_io *io, struct raft_message *message)
     if (message->type == RAFT_IO_INSTALL_SNAPSHOT && guard_has(guard, GUARD_KNOWN_SNAP)) {
         guard_verified_force_install(guard, &message->install_snapshot);
     }
+    raft_index last_index = raft_last_index(guard->raft);
     guard->recv(io, message);
     guard->handling = NULL;
+
+    bool is_writing = raft_last_index(guard->raft) > last_index;
+    if (guard->is_handling_cut && is_writing && guard_has(guard, GUARD_FLOW_CONTROL)) {
+        guard_flow_respond(guard, &copy);
+    }
     guard_poll(guard);
 }
 

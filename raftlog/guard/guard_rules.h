@@ -168,6 +168,8 @@ int guard_flow_send(struct guard *guard,
                     struct raft_io_send *request,
                     const struct raft_message *message,
                     raft_io_send_cb cb);
+/* Responds now to a [full] AppendEntries that has made the log longer. */
+void guard_flow_respond(struct guard *guard, const struct raft_message *full);
 
 /* ---- guard_write.c ---- */
 

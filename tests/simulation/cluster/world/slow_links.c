@@ -3,6 +3,7 @@
  * stays: G19 (flow control). Nodes 1 to 3 form the cluster, and node 4 is a spare machine. */
 #include <stdio.h>
 
+#include "raftlog/raftlog_state.h"
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/codec.h"
@@ -126,12 +127,11 @@ static int miss_backlog(void)
     return node;
 }
 
-/* [slow] returns. When it has begun to catch up, the other follower fails, so that commits
- * wait for the backlog. It should take about [transfer_ms]. */
-static void expect_backlog_once(int slow, int64_t transfer_ms)
+/* [slow] returns. When it has begun to catch up, the other follower fails, so that commits wait for
+ * the backlog. */
+static void begin_catch_up(int slow)
 {
     int leader = committer_node();
-    int64_t term = committer_present_term();
     int64_t bytes_before = network_bytes_sent(leader, slow);
     node_boot(slow);
     int64_t end_us = world_now_us() + 10 * WORLD_SECOND;
@@ -141,7 +141,15 @@ static void expect_backlog_once(int slow, int64_t transfer_ms)
         }
     }
     node_kill(follower(2));
+}
 
+/* The catch-up should take about [transfer_ms]. */
+static void expect_backlog_once(int slow, int64_t transfer_ms)
+{
+    int leader = committer_node();
+    int64_t term = committer_present_term();
+    int64_t bytes_before = network_bytes_sent(leader, slow);
+    begin_catch_up(slow);
     committer_expect_at_most("ms without a commit", committer_run(8), transfer_ms * 5 / 4 + 300);
     committer_expect_at_most("elections during a catch-up", committer_present_term() - term, 0);
     committer_expect_at_most("bytes sent for the backlog",
@@ -172,6 +180,20 @@ static void a_follower_with_little_cpu_gets_its_backlog_once(void)
     int slow = miss_backlog();
     node_set_iteration_cost(slow, 5 * WORLD_MS, 15 * WORLD_MS);
     expect_backlog_once(slow, 3000);
+}
+
+/* Each message starts a write, which takes longer than the election timeout. */
+static void a_follower_with_a_slow_disk_keeps_its_leader(void)
+{
+    int slow = miss_backlog();
+    int64_t term = committer_present_term();
+    set_links_of(slow, draw(25, 100), 0);
+    begin_catch_up(slow);
+    disk_set_speed(slow, &(struct disk_speed){.min_us = 400 * WORLD_MS, .max_us = 400 * WORLD_MS});
+    world_run_until(world_now_us() + 10 * WORLD_SECOND);
+    disk_set_speed(slow, &disk_speed_default);
+    await_catch_up(slow, 10);
+    committer_expect_at_most("elections with a slow disk", committer_present_term() - term, 0);
 }
 
 /* The transfer takes twice as long as libraft's timeout for a snapshot. */
@@ -282,18 +304,69 @@ static void replace_dead_node(struct server *server)
     raftlog_change(server->driver.log, &change, message, sizeof message);
 }
 
-/* libraft never completes its last messages to the dead node. Another node then takes that one's
- * place in the configuration, and must not wait for them. */
-static void a_dead_node_does_not_block_its_replacement(void)
+static bool is_spare_a_member(void)
 {
-    dead_node = (uint64_t)miss_backlog();
+    const struct raftlog *log = node_server(committer_node())->driver.log;
+    return config_epoch_find(&log->epoch, SPARE) != NULL;
+}
+
+static void replace_with_spare(int node)
+{
+    dead_node = (uint64_t)node;
     node_boot(SPARE);
     node_set_loop_hook(committer_node(), replace_dead_node);
-    committer_run(10);
-    if (committer_stats_of(SPARE).config_epoch == 0) {
-        world_fail("node %d has not replaced the dead node", SPARE);
+    int64_t end_us = world_now_us() + 10 * WORLD_SECOND;
+    while (!is_spare_a_member()) {
+        if (!world_step(end_us)) {
+            world_fail("node %d has not replaced the dead node", SPARE);
+        }
     }
-    write_backlog(BACKLOG_BYTES / 8);
+}
+
+/* libraft keeps its last messages to the dead node. Another node then takes that one's place in the
+ * configuration, and must not wait for them. */
+static void a_dead_node_does_not_block_its_replacement(void)
+{
+    int dead = follower(1);
+    node_kill(dead);
+    committer_run(1);
+    commit_large("large", PARTITIONS);
+    replace_with_spare(dead);
+    world_run_until(world_now_us() + 50 * WORLD_MS); /* the leader records the change of nodes */
+    int64_t began_us = world_now_us();
+    for (int node = 1; node <= SPARE; node++) {
+        if (node_is_on(node)) {
+            await_catch_up(node, 5);
+        }
+    }
+    committer_expect_at_most("ms until all nodes have an entry",
+                             (world_now_us() - began_us) / WORLD_MS, 300);
+}
+
+/* L23 (pinned entries): libraft's table of references spans from the oldest entry that a message
+ * still has. The log itself has a few hundred entries between two snapshots. */
+static void expect_no_pinned_entries(void)
+{
+    const struct raft_log *entries = &node_server(committer_node())->driver.log->raft.log;
+    committer_run(300);
+    committer_expect_at_most("slots for references", (int64_t)entries->refs_size, 1024);
+}
+
+static void a_dead_node_pins_no_entries(void)
+{
+    node_kill(follower(1));
+    committer_run(1);
+    commit_large("large", 2); /* three probes with it are a full message, and no snapshot is due */
+    expect_no_pinned_entries();
+}
+
+static void a_replaced_node_pins_no_entries(void)
+{
+    int node = follower(1);
+    node_kill(node);
+    committer_run(1);
+    replace_with_spare(node);
+    expect_no_pinned_entries();
 }
 
 /* ---- A run ---- */
@@ -309,6 +382,9 @@ static const struct {
     {a_lost_disk_gets_no_vote_before_the_backlog, NO_SNAPSHOT_BYTES},
     {a_follower_knows_that_it_is_current_among_large_entries, NO_SNAPSHOT_BYTES},
     {a_dead_node_does_not_block_its_replacement, NO_SNAPSHOT_BYTES},
+    {a_follower_with_a_slow_disk_keeps_its_leader, NO_SNAPSHOT_BYTES},
+    {a_dead_node_pins_no_entries, 100000},
+    {a_replaced_node_pins_no_entries, 100000},
 };
 
 static int nodes_of(const struct workload_config *setting)
