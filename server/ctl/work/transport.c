@@ -102,8 +102,8 @@ static bool is_configured(const struct work_transport *transport)
     return false;
 }
 
-/* Whether a node of another cluster may be at [ip], to which the newest transfer is connected. */
-static bool is_remembered(const struct transfer *transfer, const char *ip)
+/* Whether a node of another cluster may be where the newest transfer is connected. */
+static bool is_remembered(const struct transfer *transfer)
 {
     const struct work_transport *transport = transfer->transport;
     if (nodes_has_tls(transport->node)) {
@@ -111,7 +111,7 @@ static bool is_remembered(const struct transfer *transfer, const char *ip)
     }
     /* Each new connection starts a lookup, so the newest is at least as recent as its own. */
     if (transfer->name != NULL) {
-        return !resolver_confirms(transfer->name, ip);
+        return !resolver_confirms(transfer->name, transfer->addresses.connected.ip);
     }
     return transport->has_reconnected && !is_configured(transport);
 }
@@ -120,9 +120,7 @@ static bool is_remembered(const struct transfer *transfer, const char *ip)
 static int on_connected(void *ctx, char *ip, char *local_ip, int port, int local_port)
 {
     struct transfer *transfer = ctx;
-    (void)local_ip;
-    (void)port;
-    (void)local_port;
+    addresses_on_connected(&transfer->addresses, ip, local_ip, port, local_port);
     long new_connections = 0;
     curl_easy_getinfo(transfer->curl, CURLINFO_NUM_CONNECTS, &new_connections);
     if (new_connections > 0 && !transfer->follows_redirect) {
@@ -132,7 +130,7 @@ static int on_connected(void *ctx, char *ip, char *local_ip, int port, int local
     if (!transfer->needs_confirmed_address) {
         return CURL_PREREQFUNC_OK;
     }
-    if (is_newest(transfer) && !is_remembered(transfer, ip)) {
+    if (is_newest(transfer) && !is_remembered(transfer)) {
         return CURL_PREREQFUNC_OK;
     }
     if (transfer->stage == STAGE_REUSING) {
@@ -145,9 +143,7 @@ static int on_connected(void *ctx, char *ip, char *local_ip, int port, int local
  * that the cluster knows the member. */
 static bool is_untrusted(const struct transfer *transfer, long status)
 {
-    const char *ip = NULL;
-    curl_easy_getinfo(transfer->curl, CURLINFO_PRIMARY_IP, &ip);
-    return status >= 300 && is_remembered(transfer, ip == NULL ? "" : ip);
+    return status >= 300 && is_remembered(transfer);
 }
 
 /* ---- Responses ---- */
@@ -184,9 +180,9 @@ static void choose_node(struct work_transport *transport, CURL *curl, const json
 }
 
 /* Moves on from a node that has responded. Another one may be behind the same name or address. */
-static void avoid_node(struct work_transport *transport, CURL *curl)
+static void avoid_node(struct work_transport *transport, const struct transfer *transfer)
 {
-    addresses_demote(curl);
+    addresses_demote(&transfer->addresses);
     transport->must_reconnect = true;
     choose_next_node(transport);
 }
@@ -319,7 +315,7 @@ static void deliver_response(struct work_transport *transport,
     bool may_be_local =
         response.status == STATUS_UNAUTHORIZED || response.status == STATUS_MISDIRECTED;
     if (is_ignored || may_be_local) {
-        avoid_node(transport, transfer->curl);
+        avoid_node(transport, transfer);
     } else if (response.status == 0) {
         choose_node(transport, transfer->curl, response.body);
     } else {
@@ -663,9 +659,9 @@ static struct transfer *begin_transfer(struct work_transport *transport,
 static void set_up_connection(struct transfer *transfer)
 {
     CURL *curl = transfer->curl;
+    addresses_apply(&transfer->addresses, curl);
     curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, on_connected);
     curl_easy_setopt(curl, CURLOPT_PREREQDATA, transfer);
-    addresses_apply(&transfer->addresses, curl);
     if (transfer->name == NULL) {
         transfer->stage = STAGE_CONNECTING;
         return;

@@ -143,6 +143,14 @@ class Addresses(fixtures.WorkTest):
         self.serve(BAD, 502, b"<h1>Bad Gateway</h1>")
         self.check()
 
+    def test_the_kernel_rewrites_the_address(self):
+        """Some eBPF balancers do that in connect(). Linux turns 0.0.0.0 into 127.0.0.1 there."""
+        hosts = pathlib.Path(self.directory) / "hosts"
+        hosts.write_text("0.0.0.0 node\n")
+        if not machine.allows([*WITH_HOSTS, hosts]):
+            self.skipTest(machine.NO_NAMESPACES)
+        self.work("true", host="node", under=(*WITH_HOSTS, hosts)).wait_log("joined group=g")
+
     def test_a_virtual_address_drops_some_connections(self):
         self.enterContext(black_hole((GOOD, self.coordinator.server_port)))
         worker = self.work("true", "--session-timeout=1m", host=GOOD)
