@@ -719,6 +719,28 @@ def moved(harness):
 
 
 @scenario
+def replaced(harness):
+    """One name has all nodes. An unused one gets a new address, and later the one in use fails."""
+
+    def fail_once(call):
+        if failed:
+            harness.checker.fail("connect", "A has tried the failed address before the new one.")
+        failed.append(call)
+        return Response(502, "Bad Gateway")  # After a 503, a worker may wait there for an election.
+
+    a, failed = harness.worker(), []
+    port = a.proxy.server_port
+    a.add_node(Request.forward, "127.0.0.14", port)
+    a.start(nodes=[f"roster.test:{port}"], wrapper=harness.hosts("127.0.0.1", "127.0.0.13"))
+    a.await_shards(4).await_heartbeats(ROUNDS, "retry")
+    harness.hosts("127.0.0.1", "127.0.0.14")
+    time.sleep(RESOLVE_INTERVAL_S)
+    a.await_heartbeats(ROUNDS, "retry")
+    fail_node(a, a.proxy, fail_once)
+    await_new_shard(a, "connect")
+
+
+@scenario
 def stranger(harness):
     """A name stops resolving, and another cluster gets its address. The worker does not join it."""
 

@@ -22,18 +22,21 @@ const Purpose = Object.freeze({
   RENEW: 'renew', // It may use one, and never waits for a slow lookup.
 });
 
-// The { address, lookup } of each socket without TLS. The lookup may confirm the address late.
-const origins = new WeakMap();
+// The Lookup of each socket without TLS. It may confirm the socket's address late.
+const lookups = new WeakMap();
+
+// The address that was dialled for each socket, with or without TLS.
+const addresses = new WeakMap();
 
 function isRemembered(socket) {
-  const origin = origins.get(socket);
-  return origin !== undefined && !origin.lookup.found.includes(origin.address);
+  const lookup = lookups.get(socket);
+  return lookup !== undefined && !lookup.found.includes(addresses.get(socket));
 }
 
 // Rejects unless a response other than a success came from a confirmed address.
 async function requireConfirmed(socket, status, purpose) {
   if (purpose === Purpose.READ_OR_LEAVE) {
-    await origins.get(socket)?.lookup.settled; // The node may be faster than DNS that works.
+    await lookups.get(socket)?.settled; // The node may be faster than DNS that works.
   }
   if (isRemembered(socket)) {
     throw new Error(`status ${status} at an address that no lookup has confirmed`);
@@ -70,10 +73,11 @@ class Endpoint {
     }
   }
 
-  // Returns the endpoint to use after this one has failed.
-  next() {
+  // Returns the endpoint to use after this one has failed. `address` is that of the connection
+  // that failed, if there was one. It need not be the name's first, since lookups add new ones.
+  next(address) {
     this.close();
-    this.dialer.demote();
+    this.dialer.demote(address);
     this.dialer.dropLateAnswer();
     return new Endpoint(this.#url, this.#credentials, this.dialer, this.#isConfigured);
   }
@@ -84,7 +88,8 @@ class Endpoint {
 
   // The timeout also covers name resolution and the token provider.
   // At a remembered address, any response but a success is an error.
-  async send({ method, path, content, purpose }, timeoutMs, signal) {
+  // onAddress(address) is called when the request has a connection.
+  async send({ method, path, content, purpose, onAddress }, timeoutMs, signal) {
     const controller = new AbortController();
     const abort = () => controller.abort(new TimeoutError('the request timed out'));
     const timer = setTimeout(abort, timeoutMs);
@@ -94,6 +99,7 @@ class Endpoint {
         path,
         { method, purpose, signal: controller.signal },
         content,
+        onAddress,
       );
       return await abortable(exchange, controller.signal);
     } finally {
@@ -102,7 +108,7 @@ class Endpoint {
     }
   }
 
-  async #exchange(path, options, content) {
+  async #exchange(path, options, content, onAddress) {
     const url = new URL(this.#url + path);
     options.headers = {
       'Content-Type': 'application/json',
@@ -120,6 +126,7 @@ class Endpoint {
       }
       request = http.request(url, options);
     }
+    request.on('socket', (socket) => onAddress(addresses.get(socket)));
     const response = await new Promise((resolve, reject) => {
       request.on('response', resolve).on('error', reject).end(content);
     });
@@ -169,9 +176,12 @@ class Endpoint {
 
     const { socket, address } = await dialer.dial(port);
     if (this.hasTls) {
-      return tls.connect({ socket, host, servername, secureContext });
+      const tlsSocket = tls.connect({ socket, host, servername, secureContext });
+      addresses.set(tlsSocket, address);
+      return tlsSocket;
     }
-    origins.set(socket, { address, lookup });
+    addresses.set(socket, address);
+    lookups.set(socket, lookup);
     return socket;
   }
 }

@@ -101,15 +101,16 @@ class Transport {
     const endpoint = this.#endpointOf(node);
     const purpose = purposeAt(endpoint, method, options.purpose);
 
+    let address; // of the request's connection
     let message;
     let redirect;
     try {
-      const request = { method, path, content, purpose };
+      const request = { method, path, content, purpose, onAddress: (used) => (address = used) };
       const response = await endpoint.send(request, waitMs + timeoutMs, signal);
       const body = parse(response, isFromRoster);
       if (response.status === 401 || response.status === 421) {
         // Only this node may have a wrong clock, or not know the name.
-        this.#failOver(node, endpoint);
+        this.#failOver(node, endpoint, address);
       }
       if (response.status !== 307 && response.status < 500) {
         this.#failures = 0;
@@ -128,7 +129,7 @@ class Transport {
       message = `${node}: ${error.message || error.code}`;
     }
 
-    this.#failOver(node, endpoint, redirect);
+    this.#failOver(node, endpoint, address, redirect);
     await this.#backOff(message, signal);
     return { status: 503, body: { message } };
   }
@@ -149,10 +150,10 @@ class Transport {
     return this.#endpoints.get(node);
   }
 
-  #failOver(failed, endpoint, redirect) {
+  #failOver(failed, endpoint, address, redirect) {
     // Concurrent requests fail together. Only one of them may skip to the next address.
     if (this.#endpoints.get(failed) === endpoint) {
-      this.#endpoints.set(failed, endpoint.next());
+      this.#endpoints.set(failed, endpoint.next(address));
     }
     const others = this.nodes.filter((node) => node !== failed);
     // A late answer would expire before its node's turn.

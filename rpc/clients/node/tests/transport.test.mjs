@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { SILENT, gate, internal, mockClock, serve } from './helpers.mjs';
+import { SILENT, gate, internal, mockClock, serve, until } from './helpers.mjs';
 
 const { Credentials, CredentialsError } = internal('credentials.js');
 const { Purpose } = internal('endpoint.js');
@@ -54,6 +54,21 @@ test('a slow lookup confirms its connection later', async (t) => {
   assert.equal(await statusOf(transport, 'GET', '/'), 204);
   answer.open(['127.0.0.1']);
   assert.equal(await statusOf(transport, 'GET', '/missing'), 404);
+});
+
+test('a failure demotes the address in use, though a lookup has put another first', async (t) => {
+  let status = 204;
+  const url = await serve(t, (request, response) => response.writeHead(status).end());
+  const namedUrl = url.replace('127.0.0.1', 'roster');
+  const transport = remembering({ namedUrl }, async () => ['127.0.0.1']);
+  assert.equal(await statusOf(transport, 'GET', '/'), 204);
+
+  transport.lookUp = async () => ['127.0.0.1', '127.0.0.2'];
+  transport.resolveAllIfDue();
+  await until(() => transport.addresses[namedUrl].length === 2);
+  status = 503;
+  assert.equal(await statusOf(transport, 'GET', '/'), 503);
+  assert.deepEqual(transport.addresses[namedUrl], ['127.0.0.2', '127.0.0.1']);
 });
 
 test('a change moves past a silent lookup', async (t) => {
