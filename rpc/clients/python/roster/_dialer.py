@@ -68,14 +68,17 @@ class Dialer:
             raise OSError(f"cannot resolve {self.host}: {reason}")
         return lookup
 
-    def dial(self, port: int, timeout_s: float) -> socket.socket:
-        """Connects to one of the known addresses."""
+    def dial(self, port: int, timeout_s: float) -> tuple[socket.socket, str]:
+        """Connects to one of the known addresses. Returns the socket, and that address.
+
+        The socket's peer may be another one, since some load balancers rewrite it in the kernel.
+        """
         addresses = self.addresses
         with contextlib.closing(Attempts(addresses, port)) as attempts:
             sock, index = attempts.first_established(timeout_s)
         for skipped in addresses[:index]:
             self.demote(skipped)
-        return sock
+        return sock, addresses[index]
 
 
 def is_numeric(host: str) -> bool:

@@ -300,10 +300,9 @@ class Transport:
 
         lookup = self.look_up(node, purpose)
         dialer = self.dialer(node)
-        sock = dialer.dial(client.port, timeout_s)
+        sock, address = dialer.dial(client.port, timeout_s)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         sock.settimeout(timeout_s)
-        address = sock.getpeername()[0]
         if context:
             try:
                 sock = context.wrap_socket(sock, server_hostname=client.host)

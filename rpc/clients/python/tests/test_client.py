@@ -204,3 +204,12 @@ def test_the_log_drops_what_exceeds_its_queue(caplog):
     assert f"line {MAX_RECORDS - 1}" in caplog.messages
     assert f"line {MAX_RECORDS}" not in caplog.messages
     assert "dropped 1 lines while the log was blocked" in caplog.messages
+
+
+def test_a_lookup_confirms_an_address_that_the_kernel_rewrites(node):
+    client = roster.Client(node.workers.replace("127.0.0.1", "localhost"))
+    client.create_shards("bots", ["alice"])
+    client._transport.discard_connections()
+    with mock.patch.object(socket.socket, "getpeername", return_value=("192.0.2.1", 9095)):
+        response = client._transport.attempt("GET", "/v1/topics/missing/shards", None, 300)
+    assert response.status == 404
