@@ -25,33 +25,63 @@ function toLogger(option) {
 // Takes the same option, and returns the logger for the heartbeat's path.
 function toQueuedLogger(option) {
   const logger = toLogger(option);
-  const write = ({ level, fields, message }) => {
-    if (option === undefined && level === 'warn' && onlyPrintsWarnings() && stderr.isPipe()) {
-      return stderr.tryWrite(`(node:${process.pid}) Roster: ${toText(fields, message)}\n`);
+  return new LogQueue(({ level, fields, message }) => {
+    const isNodeWarning = option === undefined && level === 'warn';
+    if (isNodeWarning && onlyPrintsWarnings() && stderr.isPipe()) {
+      const text = `(node:${process.pid}) Roster: ${toText(fields, message)}\n`;
+      return stderr.withoutBlocking(() => stderr.tryWrite(text));
     }
-    if (streamsOf(option).some((stream) => stream.writableNeedDrain)) {
+
+    const stream = streamOf(option, level);
+    if (stream?.writableNeedDrain) {
       return false;
     }
-    logger[level](fields, message);
+    if (!stream || !stderr.isTargetOf(stream)) {
+      logger[level](fields, message);
+      return true;
+    }
+
+    const restore = stderr.unblock(stream);
+    try {
+      logger[level](fields, message);
+    } finally {
+      if (isNodeWarning) {
+        // process.emitWarning() writes in a later tick, also for the lines that follow this one.
+        setImmediate(restore);
+      } else {
+        restore();
+      }
+    }
     return true;
-  };
-  return new LogQueue((line) => stderr.withoutBlocking(() => write(line)));
+  });
 }
 
 // Whether process.emitWarning() would do nothing but print a warning in the usual way.
 function onlyPrintsWarnings() {
-  const listeners = process.listeners('warning');
-  const hasOnlyNodesListener = listeners.length === 1 && listeners[0].name === 'onWarning';
-  const flags = [...process.execArgv, process.env.NODE_OPTIONS].join(' ');
-  return hasOnlyNodesListener && !/--(disable|redirect|trace)-warning/.test(flags);
+  const hasOneListener = process.listenerCount('warning') === 1;
+  return hasOneListener && printsWarnings() && !/--(disable|trace)-warning/.test(nodeFlags());
 }
 
-// The streams to which a logger writes, as far as they are known.
-function streamsOf(option) {
+// Whether process.emitWarning() writes to standard error. --no-warnings removes Node's listener.
+function printsWarnings() {
+  const hasNodesListener = process.listeners('warning').some(({ name }) => name === 'onWarning');
+  return hasNodesListener && !nodeFlags().includes('--redirect-warnings');
+}
+
+function nodeFlags() {
+  return [...process.execArgv, process.env.NODE_OPTIONS].join(' ');
+}
+
+// The stream to which a line of that level goes. Undefined if there is none, or if it is unknown.
+function streamOf(option, level) {
   if (option === undefined) {
-    return [process.stderr];
+    const isPrinted = level === 'warn' ? printsWarnings() : DEFAULT_OUTPUT.info.enabled;
+    return isPrinted ? process.stderr : undefined;
   }
-  return option === console ? [process.stdout, process.stderr] : [];
+  if (option instanceof Console) {
+    return level === 'warn' ? option._stderr : option._stdout;
+  }
+  return undefined;
 }
 
 function textLogger(output) {

@@ -2,29 +2,50 @@
 // Writes to standard error that hold up neither the event loop nor the exit, if it is a pipe or a
 // socket. Node always waits for a file or a terminal.
 
-const { constants, readFileSync, writeSync } = require('node:fs');
+const { constants, fstatSync, readFileSync, writeSync } = require('node:fs');
 
-function isPipe() {
-  const { isTTY, _handle: handle } = process.stderr;
-  return !isTTY && handle?.setBlocking !== undefined;
+const STDOUT_FD = 1;
+const STDERR_FD = 2;
+
+// Node opens standard error on its first use, or when any socket closes, and makes it non-blocking
+// then. If that happens before the work starts a child, the child's start undoes it for good.
+function open() {
+  return process.stderr;
 }
 
-// Calls write(), and returns its result. Node opens a pipe as non-blocking, but starting a child
-// that inherits it, like the watchdog, undoes that. The mode is shared with all such children, which
-// would fail with EAGAIN on a full pipe. So it is changed only for as long as the write takes.
-function withoutBlocking(write) {
-  if (!isPipe()) {
-    return write();
+function isPipe(stream = process.stderr) {
+  return !stream.isTTY && stream._handle?.setBlocking !== undefined;
+}
+
+// Whether the stream writes to standard error. Standard output does after `2>&1`.
+function isTargetOf(stream) {
+  if (stream.fd === STDOUT_FD) {
+    return fstatSync(STDOUT_FD).ino === fstatSync(STDERR_FD).ino;
   }
-  const mustRestore = isKnownToBlock();
-  process.stderr._handle.setBlocking(false);
+  return stream.fd === STDERR_FD;
+}
+
+// Makes the pipe non-blocking, and returns a function that undoes that. Node opens a pipe as
+// non-blocking, but starting a child that inherits it, like the watchdog, makes it blocking again.
+// The mode is shared with all such children, which fail with EAGAIN on a full pipe. So change it
+// only for a line that goes there, and only for as long as the write takes.
+function unblock(stream) {
+  const doNothing = () => {};
+  if (!isPipe(stream)) {
+    return doNothing;
+  }
+  const wasBlocking = isKnownToBlock();
+  stream._handle.setBlocking(false);
+  return wasBlocking ? () => blockWhenFlushed(stream) : doNothing;
+}
+
+// Calls write(), which writes to standard error at once, and returns its result.
+function withoutBlocking(write) {
+  const restore = unblock(process.stderr);
   try {
     return write();
   } finally {
-    if (mustRestore) {
-      // process.emitWarning() writes in a later tick, also for the lines that follow this one.
-      setImmediate(blockWhenFlushed);
-    }
+    restore();
   }
 }
 
@@ -38,11 +59,11 @@ function isKnownToBlock() {
   }
 }
 
-function blockWhenFlushed() {
-  if (process.stderr.writableLength > 0) {
-    process.stderr.write('', blockWhenFlushed);
+function blockWhenFlushed(stream) {
+  if (stream.writableLength > 0) {
+    stream.write('', () => blockWhenFlushed(stream));
   } else {
-    process.stderr._handle.setBlocking(true);
+    stream._handle?.setBlocking(true);
   }
 }
 
@@ -64,4 +85,4 @@ function tryWrite(text) {
   }
 }
 
-module.exports = { isPipe, tryWrite, withoutBlocking };
+module.exports = { isPipe, isTargetOf, open, tryWrite, unblock, withoutBlocking };

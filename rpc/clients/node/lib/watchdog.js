@@ -56,6 +56,7 @@ class Watchdog {
         resolve();
       });
     });
+    stderr.open();
   }
 
   // Sends nothing unless something has changed.

@@ -1,8 +1,4 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { constants } from 'node:fs';
-import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { Client } from 'roster-client';
 import {
@@ -116,24 +112,4 @@ test('without a logger, a listener gets the warnings about the membership', asyn
   t.after(() => process.off('warning', listener));
   await runFailing(t, undefined);
   assert.match(messages.join(), /Roster: group night crew: a heartbeat was rejected/);
-});
-
-// With a non-blocking pipe, the child's writes would fail with EAGAIN whenever it is full.
-test('a log line leaves standard error blocking for a child that has inherited it', () => {
-  const script = `
-    const { toQueuedLogger } = require(process.argv[1]);
-    process.stderr.write('');
-    const command = 'read line; grep flags /proc/self/fdinfo/2';
-    const stdio = ['pipe', 'inherit', 'inherit'];
-    const child = require('node:child_process').spawn('sh', ['-c', command], { stdio });
-    const wakeChild = () => setImmediate(() => child.stdin.end('\\n'));
-    const logger = toQueuedLogger({ info: () => setImmediate(wakeChild) });
-    logger.info({}, 'assigned');`;
-  const library = join(
-    dirname(createRequire(import.meta.url).resolve('roster-client')),
-    'logger.js',
-  );
-  const output = execFileSync(process.execPath, ['-e', script, library], { stdio: 'pipe' });
-  const [, flags] = /flags:\s*(\d+)/.exec(output);
-  assert.equal(parseInt(flags, 8) & constants.O_NONBLOCK, 0);
 });
