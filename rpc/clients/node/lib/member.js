@@ -71,10 +71,17 @@ class Member extends EventEmitter {
     return next;
   }
 
-  // Settles when the membership and all its work have ended.
-  async runSession() {
+  // Settles when the membership and all its work have ended. The signal ends the wait for the
+  // watchdog's start.
+  async runSession(signal) {
     const leavePath = `${this.#path}?restart_timeout_ms=${this.options.restartTimeoutMs}`;
-    await this.watchdog.start(leavePath, this.#transport.credentials);
+    const isReady = await this.watchdog.start(leavePath, this.#transport.credentials, {
+      signal,
+      warn: (message) => this.events.warn({}, message),
+    });
+    if (!isReady) {
+      return;
+    }
     this.#transport.lookUp = (host) => this.watchdog.lookUp(host);
     try {
       // The watchdog needs the nodes before a heartbeat can create the member.

@@ -2,6 +2,7 @@
 // The watchdog, a second process. It kills a worker that works beyond its lease, and it deletes the
 // member when the worker is gone or has left.
 //
+// The watchdog sends GREETING when it is ready, and the worker sends nothing before that.
 // An update on its channel has the time at which to kill or null, some of the shards whose lease
 // ends then, and the nodes with their last addresses. It has `token` and `fileSecret` if one of
 // them has changed. The last message of an orderly leave has `hasLeft`. The watchdog sends
@@ -16,9 +17,52 @@ const { once } = require('node:events');
 const { writeSync } = require('node:fs');
 const { join } = require('node:path');
 const stderr = require('./stderr');
+const { abortable } = require('./time');
 
 // Lookups may take half of the watchdog's threads, so five names never wait for each other.
 const THREAD_POOL_SIZE = 10;
+
+const GREETING = 'roster-watchdog ready';
+const GREETING_WARNING_MS = 10000; // The wait goes on, since a starved CPU can take longer.
+
+// Throws if this process cannot have a watchdog, and warns if that cannot protect it.
+function checkProcess(warn) {
+  // The application was run in place of the watchdog. Its worker would do the same, without end.
+  if (process.env.ROSTER_LEAVE_PATH !== undefined) {
+    throw new Error(
+      'this process was started as a watchdog (ROSTER_LEAVE_PATH is set), so it starts no ' +
+        'worker: run the application with node',
+    );
+  }
+  if (isSingleExecutable()) {
+    throw new Error(
+      'a single executable cannot run the watchdog: run the application with node, and leave ' +
+        'roster-client out of the bundle',
+    );
+  }
+  // A bundle that is an ES module has no __filename.
+  if (typeof __filename === 'undefined' || !__filename.endsWith('watchdog.js')) {
+    throw new Error('the watchdog needs its own file: leave roster-client out of the bundle');
+  }
+  if (process.pid === 1) {
+    warn(
+      'the worker is PID 1, which its watchdog cannot kill, so blocked work may go on beside a ' +
+        "shard's next owner. Start it with: rosterctl entrypoint -- COMMAND",
+    );
+  }
+}
+
+// Such a program runs its application, whichever script it is given.
+function isSingleExecutable() {
+  if (process.versions.bun) {
+    return globalThis.Bun.main.startsWith('/$bunfs/');
+  }
+  try {
+    return require('node:sea').isSea();
+  } catch {
+    return false; // Node has that module since 20.12.
+  }
+}
 
 // The worker's end of the channel.
 class Watchdog {
@@ -30,11 +74,8 @@ class Watchdog {
   #isClosed = false;
   #hasDeleted = false;
 
-  async start(leavePath, credentials) {
-    // A bundle that is an ES module has no __filename.
-    if (typeof __filename === 'undefined' || !__filename.endsWith('watchdog.js')) {
-      throw new Error('the watchdog needs its own file: leave roster-client out of the bundle');
-    }
+  // Resolves to true when the watchdog is ready, or to false if the signal aborts before that.
+  async start(leavePath, credentials, { signal, warn }) {
     // The path has the member's secret, and every local user can read a command line.
     this.#child = fork(join(__dirname, 'watchdog-process.js'), [process.pid], {
       env: {
@@ -48,15 +89,45 @@ class Watchdog {
       detached: true,
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
-    await new Promise((resolve, reject) => {
+
+    const warning =
+      `the watchdog is not ready after ${GREETING_WARNING_MS / 1000} s, and the worker waits for ` +
+      `it. Either the CPU is starved, or ${process.execPath} is not a plain node`;
+    const timer = setTimeout(() => warn(warning), GREETING_WARNING_MS);
+    try {
+      await abortable(this.#awaitGreeting(), signal);
+      stderr.open();
+      return true;
+    } catch (error) {
+      this.#child.off('exit', endWorker);
+      if (this.#child.pid !== undefined) {
+        this.#child.kill('SIGKILL'); // No heartbeat was sent, so it has no member to delete.
+      }
+      if (signal.aborted) {
+        return false;
+      }
+      throw error;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  // Other messages are skipped. An application that was run in place of the watchdog may well tell
+  // its parent that it is ready.
+  #awaitGreeting() {
+    return new Promise((resolve, reject) => {
       const failure = new Error(`the watchdog did not start under ${process.execPath}`);
+      const onMessage = (message) => {
+        // After a cancelled start, a late greeting must not make the child's exit end the worker.
+        if (message === GREETING && !this.#child.killed) {
+          this.#child.off('message', onMessage);
+          this.#child.on('exit', endWorker).on('message', (next) => this.#receive(next));
+          resolve();
+        }
+      };
       this.#child.on('error', reject).on('exit', () => reject(failure));
-      this.#child.once('message', () => {
-        this.#child.on('exit', endWorker).on('message', (message) => this.#receive(message));
-        resolve();
-      });
+      this.#child.on('message', onMessage);
     });
-    stderr.open();
   }
 
   // Sends nothing unless something has changed.
@@ -152,4 +223,4 @@ function endWorker() {
   }
 }
 
-module.exports = { Watchdog };
+module.exports = { GREETING, Watchdog, checkProcess };

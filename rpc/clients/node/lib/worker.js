@@ -14,6 +14,7 @@ const { metricsOf } = require('./metrics');
 const { workerOptions } = require('./options');
 const { syncRepeatedly } = require('./sync');
 const { sleep } = require('./time');
+const { checkProcess } = require('./watchdog');
 
 // A worker with an address ends no earlier than this after it has released its last shard.
 const LINGER_MS = 1000;
@@ -104,10 +105,12 @@ class Worker {
   async #runSessions() {
     const { signal } = this.#stopper;
     const { client, syncShards } = this.#options;
-    const syncs = syncShards.map((entry) => syncRepeatedly(client, entry, this.#events, signal));
+    let syncs = [];
     try {
+      checkProcess((message) => this.#events.warn({}, message));
+      syncs = syncShards.map((entry) => syncRepeatedly(client, entry, this.#events, signal));
       while (!signal.aborted) {
-        await this.#member.runSession();
+        await this.#member.runSession(signal);
         this.#member = this.#member.successor();
         await sleep(BACKOFF_MS, signal);
       }

@@ -198,5 +198,5 @@ test('a hold that blocks the event loop is killed, though another worker is idle
   t.after(() => child.kill('SIGKILL'));
   const [log, [, signal]] = await Promise.all([text(child.stderr), once(child, 'exit')]);
   assert.equal(signal, 'SIGKILL');
-  assert.match(log, /killed the worker.*bots\/alice/);
+  assert.match(log, /killed the worker.*bots\/alice.*blocked event loop.*sessionTimeoutMs/);
 });
