@@ -19,6 +19,7 @@ Begin with `Worker` and `Shard`. `roster.probes` serves health checks and metric
 seconds.
 """
 
+from . import _watchdog
 from ._client import Client, Owner
 from ._errors import (
     AuthenticationError,
@@ -39,6 +40,8 @@ from ._status import Metric, Status
 from ._topics import StreamShard, SyncResult
 from ._warmup import IncomingShard
 from ._worker import Worker
+
+_watchdog.replace_frozen_program()
 
 # The API reference has this order.
 __all__ = [

@@ -131,6 +131,8 @@ class Member:
         self.loop = loop
         self.is_rejoin = is_rejoin
         self.watchdog = Watchdog(f"{self.path}?restart_timeout_ms={self.config.restart_timeout_ms}")
+        if not self.watchdog.await_ready(is_cancelled=lambda: self.is_leaving):
+            return
         try:
             self.update_watchdog()
             spawn("monitor", Monitor(self).run)

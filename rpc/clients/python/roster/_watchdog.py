@@ -1,7 +1,8 @@
 """The watchdog, a second process. It kills a worker that works beyond its lease, and it deletes the
 member when the worker is gone or has left.
 
-Each line of its pipe is a JSON object with the fields that have changed:
+The watchdog prints GREETING when it is ready. After that, each line of its pipe is a JSON object
+with the fields that have changed:
 
     deadline                    when to kill, by now(); 0 is never
     running                     the shards to name after a kill
@@ -12,12 +13,17 @@ Each line of its pipe is a JSON object with the fields that have changed:
 
 from __future__ import annotations
 
+import contextlib
 import json
+import math
 import os
 import select
+import selectors
 import signal
 import sys
 import threading
+import traceback
+from collections.abc import Callable
 from pathlib import Path
 
 from . import _children, _forks
@@ -29,9 +35,50 @@ from ._transport import Json, Purpose, Transport
 
 ROOT = Path(__file__).absolute().parents[__name__.count(".")]
 PROGRAM = f"import sys; sys.path.append(sys.argv[3]); from {__name__} import main; main()"
+OPTIONS = ["-I", "-S", "-c", PROGRAM]  # The worker's pid, its tag and ROOT follow them.
+STDIN, STDOUT = 0, 1  # A frozen application may have replaced sys.stdin and sys.stdout.
+GREETING = b"roster-watchdog ready"
+GREETING_WARNING_S = 10  # The wait goes on, since a starved CPU can take longer.
 POLL_S = 0.1  # Timeouts stop during suspend, so the watchdog polls the clock.
 # A service manager sends these to all processes of a service, to stop or to reload it.
 IGNORED_SIGNALS = signal.SIGHUP, signal.SIGINT, signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2
+
+
+def check_process() -> None:
+    """Raises RuntimeError if this process must not be a worker. Warns if it cannot be killed."""
+    # The application was run in place of the watchdog. Its worker would do the same, without end.
+    if "ROSTER_LEAVE_PATH" in os.environ:
+        raise RuntimeError(
+            "this process was started as a watchdog (ROSTER_LEAVE_PATH is set), so it starts no "
+            "worker. In a frozen program, import roster before anything else"
+        )
+    if os.getpid() == 1:
+        queued_log.warning(
+            "the worker is PID 1, which its watchdog cannot kill, so blocked work may go on beside "
+            "a shard's next owner. Start it with: rosterctl entrypoint -- COMMAND"
+        )
+
+
+def is_frozen() -> bool:
+    """Whether a tool such as PyInstaller has made an executable of the application."""
+    return bool(getattr(sys, "frozen", False))
+
+
+def find_executable() -> str:
+    """In a server that embeds Python, such as uWSGI, sys.executable is that server."""
+    executable = sys.executable or ""
+    if is_frozen() or Path(executable).name.startswith(("python", "pypy")):
+        return executable
+    name = f"python{sys.version_info.major}.{sys.version_info.minor}{sys.abiflags}"
+    installed = Path(sys.base_exec_prefix, "bin", name)
+    return str(installed) if installed.exists() else executable
+
+
+def likely_cause(executable: str) -> str:
+    """Says why a watchdog has not sent its greeting."""
+    if is_frozen():
+        return "the frozen program does not import roster before anything else"
+    return f"{executable} is not a Python interpreter that can import roster"
 
 
 class Watchdog(threading.Thread):
@@ -42,18 +89,62 @@ class Watchdog(threading.Thread):
         self.tag = _children.tag_descendants()
         self.is_closed = False
         self.sent: Json = {}
+        self.executable = find_executable()
         self.process, self.pipe = _forks.start_process(
-            [sys.executable, "-I", "-S", "-c", PROGRAM, str(os.getpid()), str(self.tag), ROOT],
+            [self.executable, *OPTIONS, str(os.getpid()), str(self.tag), ROOT],
             start_new_session=True,
             # The member id is a secret, and other users can read the arguments of a process.
             env={**os.environ, "ROSTER_LEAVE_PATH": leave_path},
         )
         _children.set_tag(self.process.pid, _children.UNTAGGED)
+
+    def await_ready(self, is_cancelled: Callable[[], bool]) -> bool:
+        """Returns False if the wait is cancelled. Raises RuntimeError if the process has ended."""
+        is_ready = False
+        try:
+            is_ready = self.read_greeting(is_cancelled)
+        finally:
+            if is_ready:
+                self.start()
+            else:
+                self.discard()
+        return is_ready
+
+    def read_greeting(self, is_cancelled: Callable[[], bool]) -> bool:
+        """Skips other lines. An application that was run in place of the watchdog may print any."""
         assert self.process.stdout is not None
-        greeting = self.process.stdout.readline()
-        if not greeting:
-            raise RuntimeError(f"the watchdog did not start under {sys.executable}")
-        self.start()
+        output = self.process.stdout.fileno()
+        warn_at = now() + GREETING_WARNING_S
+        unread = b""
+        with selectors.DefaultSelector() as selector:
+            selector.register(output, selectors.EVENT_READ)
+            while not is_cancelled():
+                if now() >= warn_at:
+                    warn_at = math.inf
+                    queued_log.warning(
+                        "the watchdog is not ready after %g s, and the worker waits for it. "
+                        "Either the CPU is starved, or %s",
+                        GREETING_WARNING_S,
+                        likely_cause(self.executable),
+                    )
+                if not selector.select(POLL_S):
+                    continue
+                data = os.read(output, 65536)
+                if not data:
+                    cause = likely_cause(self.executable)
+                    raise RuntimeError(f"the watchdog did not start, probably because {cause}")
+                *lines, unread = (unread + data).split(b"\n")
+                if GREETING in lines:
+                    return True
+        return False
+
+    def discard(self) -> None:
+        """Ends a process that has not greeted. It has no member to delete."""
+        _forks.close_input(self.pipe)
+        with contextlib.suppress(OSError):
+            os.killpg(self.process.pid, signal.SIGKILL)  # A launcher may have started a child.
+        with self.process:  # This closes its output, and waits for it.
+            pass
 
     def run(self) -> None:
         self.process.communicate()
@@ -89,7 +180,6 @@ class Watchdog(threading.Thread):
 
 def supervise(worker: int, tag: int, state: Json) -> str | None:
     """Reads the pipe into `state` until no work runs. Returns the cause, unless it is a leave."""
-    pipe = sys.stdin.fileno()
     cause = "crash"
     unread = b""
     while "has_left" not in state:
@@ -98,9 +188,9 @@ def supervise(worker: int, tag: int, state: Json) -> str | None:
         # deadline before it kills for an old one.
         left = deadline - now()
         timeout = max(0, min(left, POLL_S)) if deadline else None
-        readable, _, _ = select.select([pipe], [], [], timeout)
+        readable, _, _ = select.select([STDIN], [], [], timeout)
         if readable:
-            data = os.read(pipe, 65536)
+            data = os.read(STDIN, 65536)
             if not data:  # The worker has exited.
                 _children.kill_tagged(tag)
                 return cause
@@ -111,7 +201,9 @@ def supervise(worker: int, tag: int, state: Json) -> str | None:
             state["deadline"] = 0
             if worker == 1:
                 os._exit(0)  # Nobody in a container can kill its first process. It ends when we do.
-            if os.getppid() == worker:  # Otherwise it has exited, and its pid may be reused.
+            # If the worker has exited, its pid may be reused. A frozen program's launcher may be
+            # this process's parent, and then only the tag identifies the worker.
+            if os.getppid() == worker or _children.get_tag(worker) == tag:
                 os.kill(worker, signal.SIGKILL)
                 cause = "watchdog"
             _children.kill_tagged(tag)
@@ -121,18 +213,40 @@ def supervise(worker: int, tag: int, state: Json) -> str | None:
 def main() -> None:
     for number in IGNORED_SIGNALS:
         signal.signal(number, signal.SIG_IGN)
-    print("ready", flush=True)
-    worker, tag = map(int, sys.argv[1:3])
+    os.write(STDOUT, b"\n" + GREETING + b"\n")  # Earlier output may lack its newline.
+    worker, tag = map(int, sys.argv[-3:-1])
     state: Json = {}
     cause = supervise(worker, tag, state)
     if cause == "watchdog":
         queued_log.error(
-            "roster: killed the worker (pid %d), since its lease expired while it worked on %s",
+            "roster: killed the worker (pid %d), since its lease expired while it worked on %s. "
+            "The likely cause is work that did not stop while no node was reachable, or a process "
+            "that stood still, as under a debugger or in a call that holds the GIL. "
+            "Shorten such work, or raise session_timeout",
             worker,
             state["running"],
         )
     if "nodes" in state:
         delete_member(state, cause)
+
+
+def replace_frozen_program() -> None:
+    """Never returns in a frozen program that was started as a watchdog.
+
+    Such a program ignores OPTIONS and runs its application, until that imports this library.
+    """
+    if sys.argv[1:-3] != OPTIONS:
+        return
+    status = 1
+    try:
+        main()
+        status = 0
+    except Exception:
+        traceback.print_exc()
+    finally:
+        # The application could catch SystemExit, and its threads would delay the exit.
+        queued_log.flush()
+        os._exit(status)
 
 
 def delete_member(state: Json, cause: str | None) -> None:

@@ -15,7 +15,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from functools import partial
 from typing import Literal, Union
 
-from . import _children, _signals
+from . import _children, _signals, _watchdog
 from ._client import Client
 from ._errors import NotOwnerError
 from ._events import Events, ShardsCallback, WarmupCallback
@@ -419,6 +419,7 @@ class Worker:
         callbacks = spawn("callbacks", self._events.dispatch)
         work_loop = self._events.loop if is_async(self._config.work) else None
         try:
+            _watchdog.check_process()
             # Nothing waits for these threads, so a hung database delays no handover.
             for topic, list_shards in self._synced_topics.items():
                 spawn(

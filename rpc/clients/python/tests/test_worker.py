@@ -139,6 +139,7 @@ import threading
 from roster._watchdog import Watchdog
 
 watchdog = Watchdog("")
+watchdog.await_ready(lambda: False)
 threading.Thread.start = None
 watchdog.process.kill()
 watchdog.join()
