@@ -34,14 +34,27 @@ const (
 	renew                       // It may use one, and never waits for a slow lookup.
 )
 
-// purposeKey passes a request's purpose through the pool, in the context of a dial.
-type purposeKey struct{}
+// trip is one request's use of an endpoint. A dial runs in a goroutine of the pool, and finds the
+// trip in its context under tripKey.
+type trip struct {
+	purpose purpose
+	address atomic.Pointer[string] // of the request's connection; nil if it has got none
+}
+
+type tripKey struct{}
 
 // plainConn is a connection without TLS.
 type plainConn struct {
 	net.Conn
 	address string
 	lookup  *lookup // It may confirm the address long after the dial.
+}
+
+func addressOf(conn net.Conn) string {
+	if secured, hasTLS := conn.(*tls.Conn); hasTLS {
+		conn = secured.NetConn()
+	}
+	return conn.(*plainConn).address
 }
 
 func isRemembered(conn net.Conn) bool {
@@ -71,24 +84,26 @@ func newEndpoint(auth *authenticator, d *dialer, isConfigured bool) *endpoint {
 func (e *endpoint) noteRedirect() { e.confirmedUntil.Store(int64(now() + redirectValidity)) }
 
 // roundTrip sends the request. At a remembered address, any response but a success is an error.
-func (e *endpoint) roundTrip(req *http.Request, p purpose) (*http.Response, error) {
+func (e *endpoint) roundTrip(req *http.Request, t *trip) (*http.Response, error) {
 	var conn net.Conn
 	trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
 		conn = info.Conn
+		address := addressOf(conn)
+		t.address.Store(&address)
 		// The pool may hand out a connection that was dialed for another purpose. Nothing is written
 		// yet, so the pool then takes another one, or the request fails.
-		if p == joinOrChange && isRemembered(conn) {
+		if t.purpose == joinOrChange && isRemembered(conn) {
 			conn.Close()
 		}
 	}}
-	ctx := httptrace.WithClientTrace(context.WithValue(req.Context(), purposeKey{}, p), trace)
+	ctx := httptrace.WithClientTrace(context.WithValue(req.Context(), tripKey{}, t), trace)
 
 	resp, err := e.transport.RoundTrip(req.WithContext(ctx))
 	if err != nil {
 		return nil, err
 	}
 	if resp.StatusCode >= http.StatusMultipleChoices {
-		if err := requireConfirmed(ctx, conn, p); err != nil {
+		if err := requireConfirmed(ctx, conn, t.purpose); err != nil {
 			resp.Body.Close()
 			return nil, fmt.Errorf("status %d: %w", resp.StatusCode, err)
 		}
@@ -111,10 +126,17 @@ func requireConfirmed(ctx context.Context, conn net.Conn, p purpose) error {
 	return nil
 }
 
-// retire closes the idle connections, and prefers the next address. Running requests continue.
-func (e *endpoint) retire() {
+// retire closes the idle connections, and puts the address of the failed trip last. Running
+// requests continue.
+func (e *endpoint) retire(failed *trip) {
 	e.transport.CloseIdleConnections()
 	e.dropLateAnswer()
+
+	// It need not be the first address, since a lookup puts new ones in front.
+	if address := failed.address.Load(); address != nil {
+		e.demote([]string{*address})
+		return
+	}
 	addresses := e.known()
 	e.demote(addresses[:min(1, len(addresses))])
 }
@@ -160,8 +182,9 @@ func (e *endpoint) awaitAddresses(ctx context.Context, l *lookup, p purpose) err
 func (e *endpoint) dial(ctx context.Context, network, target string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	t := ctx.Value(tripKey{}).(*trip)
 	l := e.lookUp()
-	if err := e.awaitAddresses(ctx, l, ctx.Value(purposeKey{}).(purpose)); err != nil {
+	if err := e.awaitAddresses(ctx, l, t.purpose); err != nil {
 		return nil, err
 	}
 	_, port, _ := net.SplitHostPort(target)
@@ -169,6 +192,9 @@ func (e *endpoint) dial(ctx context.Context, network, target string) (net.Conn, 
 	if err != nil {
 		return nil, err
 	}
+	// A frozen node fails the handshake of TLS, before the request gets the connection. But the
+	// pool may have given the request another one meanwhile.
+	t.address.CompareAndSwap(nil, &address)
 	return &plainConn{Conn: conn, address: address, lookup: l}, nil
 }
 

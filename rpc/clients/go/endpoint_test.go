@@ -196,7 +196,7 @@ func TestNamesAreResolvedAgainWhenThatIsDueAndAFailureChangesNothing(t *testing.
 func TestAnAddressFromAnEarlierRedirectIsOnlyRemembered(t *testing.T) {
 	client := clientOf("127.0.0.1:1")
 	configured, learned := client.configured[0], "http://127.0.0.1:"+startRecordingNode(t).port
-	client.failOver(configured, client.endpointOf(configured), learned)
+	client.failOver(configured, client.endpointOf(configured), new(trip), learned)
 	via := client.endpointOf(learned)
 	via.confirmedUntil.Add(int64(time.Hour)) // This test may be slow.
 	expectStatus(t, client, "PUT", "/", 204)
@@ -215,5 +215,34 @@ func TestAFailedChangeLeavesAForkAtItsNode(t *testing.T) {
 	expectStatus(t, client, "PUT", "/", 503)
 	if first := (*forked.nodes.Load())[0]; first != "http://a:9095" {
 		t.Error(first)
+	}
+}
+
+func TestTheAddressThatHasFailedGoesLastAlthoughALookupHasPutANewOneFirst(t *testing.T) {
+	for _, scheme := range []string{"http", "https"} {
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer listener.Close()
+		_, port, _ := net.SplitHostPort(listener.Addr().String())
+		resolveWith(t, func() error { return nil })
+		client := clientOf(scheme + "://roster:" + port)
+		via := client.endpointOf(client.configured[0])
+
+		// The lookup comes while the node holds the request, or the handshake of TLS.
+		go func() {
+			conn, _ := listener.Accept()
+			defer conn.Close()
+			conn.Read(make([]byte, 1))
+			lookupHost = func(context.Context, string) ([]string, error) {
+				return []string{"127.0.0.1", "127.0.0.2"}, nil
+			}
+			<-via.startLookup().done
+		}()
+		expectStatus(t, client, "PUT", "/", 503)
+		if order := via.known(); order[0] != "127.0.0.2" {
+			t.Errorf("with %s, the order is %v", scheme, order)
+		}
 	}
 }

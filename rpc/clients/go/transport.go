@@ -86,7 +86,8 @@ func (c *Client) attempt(ctx context.Context, r request, timeout time.Duration) 
 
 	limited, cancel := context.WithTimeout(ctx, r.wait+timeout)
 	defer cancel()
-	result, err := c.exchange(limited, via, node, r)
+	t := &trip{purpose: r.purposeAt(node)}
+	result, err := c.exchange(limited, via, t, node, r)
 
 	// A lack of open files passes, unlike other reasons why credentials cannot be read.
 	lacksFiles := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
@@ -103,14 +104,14 @@ func (c *Client) attempt(ctx context.Context, r request, timeout time.Duration) 
 	}
 	if result.status == http.StatusUnauthorized || result.status == http.StatusMisdirectedRequest {
 		// Only this node may have a wrong clock, or not know the name.
-		c.failOver(node, via, "")
+		c.failOver(node, via, t, "")
 	}
 	if class := result.status / 100; class == 2 || class == 4 {
 		c.failures.Store(0)
 		return result
 	}
 
-	c.failOver(node, via, result.redirect)
+	c.failOver(node, via, t, result.redirect)
 	result.Message = fmt.Sprintf("no leader at %s: %v", node, result.asError())
 	result.status = http.StatusServiceUnavailable
 
@@ -124,10 +125,10 @@ func (c *Client) attempt(ctx context.Context, r request, timeout time.Duration) 
 }
 
 // failOver moves the failed node to the end of the list, and any redirect to its front.
-func (c *Client) failOver(failed string, via *endpoint, redirect string) {
+func (c *Client) failOver(failed string, via *endpoint, t *trip, redirect string) {
 	// Concurrent requests fail together. Only one of them may skip to the next address.
 	if c.endpoints.CompareAndSwap(failed, via, newEndpoint(c.auth, via.dialer, via.isConfigured)) {
-		via.retire()
+		via.retire(t)
 	}
 
 	var nodes []string
@@ -151,7 +152,7 @@ func (c *Client) failOver(failed string, via *endpoint, redirect string) {
 	c.nodes.Store(&nodes)
 }
 
-func (c *Client) exchange(ctx context.Context, via *endpoint, node string,
+func (c *Client) exchange(ctx context.Context, via *endpoint, t *trip, node string,
 	r request) (outcome, error) {
 	var content bytes.Buffer
 	if r.body != nil {
@@ -174,7 +175,7 @@ func (c *Client) exchange(ctx context.Context, via *endpoint, node string,
 		return outcome{}, err
 	}
 
-	resp, err := via.roundTrip(req, r.purposeAt(node))
+	resp, err := via.roundTrip(req, t)
 	if err != nil {
 		return outcome{}, err
 	}
