@@ -32,12 +32,8 @@ final class Dialer {
     return addresses;
   }
 
-  /** Tries the preferred address last from now on, because a request to it has failed. */
-  void demoteFirst() {
-    demote(addresses.stream().limit(1).toList());
-  }
-
-  private synchronized void demote(List<InetAddress> failed) {
+  /** Tries these addresses last from now on. */
+  synchronized void demote(List<InetAddress> failed) {
     addresses = addresses.stream().sorted(Comparator.comparing(failed::contains)).toList();
   }
 

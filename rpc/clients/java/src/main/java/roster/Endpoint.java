@@ -32,7 +32,8 @@ import roster.Request.Purpose;
  */
 final class Endpoint {
   /** It is unconfirmed if it comes from an address that is only remembered. */
-  record RawResponse(int status, String location, String text, boolean isUnconfirmed) {}
+  record RawResponse(
+      int status, String location, String text, InetAddress address, boolean isUnconfirmed) {}
 
   /** A late answer of the connection's lookup can still confirm its address. */
   private record Connection(DefaultBHttpClientConnection http, InetAddress address, Lookup lookup) {
@@ -65,12 +66,6 @@ final class Endpoint {
     hasTls = !url.startsWith("http:");
   }
 
-  /** Returns the endpoint to use after this one has failed. */
-  Endpoint next() {
-    dialer.demoteFirst();
-    return reopen();
-  }
-
   /** Closes the idle connections, and keeps no further ones. The result keeps the addresses. */
   Endpoint reopen() {
     isClosed = true;
@@ -94,7 +89,8 @@ final class Endpoint {
 
   /**
    * Sends one request. The authorization may be null. UnknownHostException says that nothing was
-   * sent, because no address is known that the request may use.
+   * sent, because no address is known that the request may use. If a connection fails, its address
+   * goes last. That need not be the first one, since a lookup puts new addresses in front.
    */
   RawResponse send(Request request, String authorization, int timeoutMs)
       throws IOException, HttpException, KeyException, URISyntaxException, InterruptedException {
@@ -124,7 +120,11 @@ final class Endpoint {
       if (needsConfirmation && request.purpose() == Purpose.READ_OR_LEAVE) {
         connection.lookup().awaitUntil(deadlineMs);
       }
-      return new RawResponse(response.getCode(), location, text, isRemembered(connection));
+      return new RawResponse(
+          response.getCode(), location, text, connection.address(), isRemembered(connection));
+    } catch (IOException | HttpException | RuntimeException error) {
+      dialer.demote(List.of(connection.address()));
+      throw error;
     } finally {
       if (!isKept) {
         connection.close();
@@ -177,7 +177,7 @@ final class Endpoint {
     int port = host.getPort() >= 0 ? host.getPort() : defaultPort;
     var lookup = findAddresses(host.getHostName(), purpose, timeoutMs);
     var http = new DefaultBHttpClientConnection(Http1Config.DEFAULT);
-    var socket = dialer.dial(port, timeoutMs);
+    var socket = dial(port, timeoutMs);
     try {
       socket.setTcpNoDelay(true);
       socket.setSoTimeout(timeoutMs);
@@ -188,7 +188,18 @@ final class Endpoint {
       }
       return new Connection(http, socket.getInetAddress(), lookup);
     } catch (IOException | RuntimeException error) {
+      dialer.demote(List.of(socket.getInetAddress()));
       socket.close();
+      throw error;
+    }
+  }
+
+  private Socket dial(int port, int timeoutMs) throws IOException, InterruptedException {
+    var first = dialer.addresses().get(0);
+    try {
+      return dialer.dial(port, timeoutMs);
+    } catch (IOException error) {
+      dialer.demote(List.of(first)); // The name may have more addresses than one dial tries.
       throw error;
     }
   }

@@ -185,7 +185,7 @@ final class Nodes {
     try {
       var authorization = authenticator.authorization(tokenWaitMs);
       var raw = endpoint.send(request, authorization, timeoutMs);
-      return interpret(endpoint, raw, parse(request, raw));
+      return interpret(endpoint, request, raw);
     } catch (UnknownHostException error) {
       throw error;
     } catch (KeyException error) {
@@ -199,22 +199,32 @@ final class Nodes {
     }
   }
 
-  private Response interpret(Endpoint endpoint, Endpoint.RawResponse raw, Response response) {
+  private Response interpret(Endpoint endpoint, Request request, Endpoint.RawResponse raw) {
+    Response response;
+    try {
+      response = parse(request, raw);
+    } catch (IOException error) {
+      demote(endpoint, raw.address());
+      return backOff(endpoint.url, error);
+    }
     if (raw.isUnconfirmed() && !response.isSuccess()) {
-      return failOver(endpoint, response + " (at an address that no lookup has confirmed)");
+      demote(endpoint, raw.address());
+      return backOff(endpoint.url, response + " (at an address that no lookup has confirmed)");
     }
     if (response.status() == Response.REDIRECT) {
-      demote(endpoint);
+      demote(endpoint, raw.address());
       redirectTarget(endpoint.url, raw.location(), response)
           .filter(target -> !target.equals(endpoint.url))
           .ifPresent(this::followRedirect);
       return backOff(endpoint.url, response);
     }
     if (response.status() >= Response.SERVER_ERROR) {
-      return failOver(endpoint, response);
+      demote(endpoint, raw.address());
+      return backOff(endpoint.url, response);
     }
     if (response.status() == Response.UNAUTHORIZED || response.status() == Response.MISDIRECTED) {
-      demote(endpoint); // Only this node may have a wrong clock, or not know the name.
+      // Only this node may have a wrong clock, or not know the name.
+      demote(endpoint, raw.address());
     }
     consecutiveFailures.set(0);
     return response;
@@ -250,14 +260,20 @@ final class Nodes {
     urls = List.copyOf(order);
   }
 
-  /** Puts the node last, and its address last among its addresses. */
+  /** Puts the node last, and the address that has responded last among its addresses. */
+  private void demote(Endpoint failed, InetAddress address) {
+    failed.dialer.demote(List.of(address));
+    demote(failed);
+  }
+
+  /** Puts the node last, and closes its idle connections. */
   private synchronized void demote(Endpoint failed) {
-    // Concurrent requests fail together, but only one of them may advance to the next address.
+    // Concurrent requests fail together. A late one must not close the successor's connections.
     endpoints.computeIfPresent(
         failed.url,
         (url, current) -> {
           if (failed.equals(current)) {
-            return current.next();
+            return current.reopen();
           }
           return current;
         });
