@@ -9,6 +9,9 @@ import java.util.concurrent.TimeUnit;
 /**
  * Writes log lines in a thread of its own, for the code that renews or enforces the lease. That
  * must never wait for the log, which blocks if nobody reads it, as under Docker's blocking drivers.
+ *
+ * <p>The thread runs only while there are lines. One that stayed would keep the class loader of an
+ * application that a servlet container has undeployed.
  */
 final class LogQueue {
   static final int MAX_LINES = 1000; // Further ones are dropped, and counted.
@@ -43,7 +46,6 @@ final class LogQueue {
       // If this fails, the next line tries again.
       hasThread = Threads.trySpawn("log", this::writeLines).isPresent();
     }
-    notifyAll();
   }
 
   /** Waits until all lines are written, for a second at most. An interrupt remains set. */
@@ -61,9 +63,9 @@ final class LogQueue {
   }
 
   private void writeLines() {
-    while (true) {
+    for (var line = nextLine(); line != null; line = nextLine()) {
       try {
-        awaitLine().run();
+        line.run();
       } catch (Throwable ignored) {
         // An error of the application's handler must not end this thread, and cannot be logged.
       }
@@ -71,15 +73,10 @@ final class LogQueue {
     }
   }
 
-  private synchronized Runnable awaitLine() {
-    while (lines.isEmpty()) {
-      try {
-        wait();
-      } catch (InterruptedException ignored) {
-        // A handler may have left the interrupt set. This thread ends only with the JVM.
-      }
-    }
-    return lines.element();
+  /** Returns null if there is none. The thread must then end, since add() starts another. */
+  private synchronized Runnable nextLine() {
+    hasThread = !lines.isEmpty();
+    return lines.peek();
   }
 
   private synchronized void lineWritten() {

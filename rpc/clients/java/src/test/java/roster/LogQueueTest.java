@@ -54,6 +54,16 @@ class LogQueueTest {
     assertTrue(transcript.contains("dropped 1 lines"));
   }
 
+  /** A thread that stayed would keep the class loader of an undeployed application. */
+  @Test
+  void threadEndsWithTheLastLineAndTheNextLineGetsAnother() throws Exception {
+    var writer = new CompletableFuture<Thread>();
+    queue.add(() -> writer.complete(Thread.currentThread()));
+
+    writer.get().join();
+    awaitNextLine();
+  }
+
   @Test
   void failingHandlerLosesOnlyItsLine() throws InterruptedException {
     queue.add(
