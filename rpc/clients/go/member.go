@@ -103,7 +103,11 @@ func (m *member) runSession(ctx context.Context) error {
 	}
 	m.path = pathOf("groups", m.Group, "members", id)
 	leavePath := fmt.Sprintf("%s?restart_timeout_ms=%d", m.path, m.RestartTimeout.Milliseconds())
-	if err := m.watchdog.start(leavePath, &m.client.auth.Credentials); err != nil {
+	err = m.watchdog.start(ctx, leavePath, &m.client.auth.Credentials, m.log)
+	if errors.Is(err, errStartCanceled) {
+		return nil
+	}
+	if err != nil {
 		return fmt.Errorf("roster: the watchdog did not start: %w", err)
 	}
 

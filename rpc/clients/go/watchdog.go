@@ -5,9 +5,13 @@ package roster
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
 	"log"
+	"log/slog"
 	"maps"
 	"os"
 	"os/exec"
@@ -21,8 +25,19 @@ import (
 const (
 	watchdogName      = "roster-watchdog"
 	leavePathVariable = "ROSTER_LEAVE_PATH"
-	readyByte         = 0 // The watchdog prints it, after whatever other init functions have printed.
+	greeting          = "roster-watchdog ready\n"
+
+	// The wait has no limit, since a healthy watchdog can take longer on a starved CPU.
+	greetingWarningDelay = 10 * time.Second
+
+	initAdvice = "The watchdog is a second copy of this program, and runs its init functions. " +
+		"If one of them takes a lock or a port, move that to main"
+	killAdvice = "Either the work did not stop in time, as when no node was reachable, or the " +
+		"process was paused, as by a debugger. Make the work stop sooner, or raise " +
+		"Worker.SessionTimeout (for a slow handover, Worker.ReleaseTimeout)"
 )
+
+var errStartCanceled = errors.New("the worker was stopped before its watchdog was ready")
 
 // watchdogMessage is a line of JSON on the pipe. An omitted field keeps its value.
 type watchdogMessage struct {
@@ -57,7 +72,9 @@ type watchdog struct {
 	last     watchdogMessage
 }
 
-func (k *watchdog) start(leavePath string, credentials *Credentials) (err error) {
+// start returns when the watchdog is ready, or with errStartCanceled when ctx ends before that.
+func (k *watchdog) start(ctx context.Context, leavePath string, credentials *Credentials,
+	log *slog.Logger) (err error) {
 	output, writer := io.Pipe()
 	command := exec.Cmd{
 		Path:        "/proc/self/exe", // It works even if a deployment has replaced the file.
@@ -77,8 +94,15 @@ func (k *watchdog) start(leavePath string, credentials *Credentials) (err error)
 	if k.pipe, err = command.StdinPipe(); err != nil {
 		return err
 	}
-	go func() { writer.CloseWithError(command.Run()) }()
-	if _, err = bufio.NewReader(output).ReadString(readyByte); err != nil {
+	if err := command.Start(); err != nil {
+		return err
+	}
+	go func() { writer.CloseWithError(command.Wait()) }()
+
+	if err := awaitGreeting(ctx, output, log); err != nil {
+		// It knows no member yet, and an init function that blocks would never see the pipe end.
+		command.Process.Kill()
+		output.Close()
 		return err
 	}
 	k.ended = make(chan struct{})
@@ -86,12 +110,48 @@ func (k *watchdog) start(leavePath string, credentials *Credentials) (err error)
 	return nil
 }
 
+func awaitGreeting(ctx context.Context, output io.Reader, log *slog.Logger) error {
+	result := make(chan error, 1)
+	go func() { result <- readGreeting(output) }()
+	warning := time.NewTimer(greetingWarningDelay)
+	defer warning.Stop()
+	for {
+		select {
+		case err := <-result:
+			return err
+		case <-ctx.Done():
+			return errStartCanceled
+		case <-warning.C:
+			log.Warn("the watchdog is not ready, and the worker waits for it. "+initAdvice,
+				"waited", greetingWarningDelay)
+		}
+	}
+}
+
+// readGreeting skips whatever the init functions of other packages print.
+func readGreeting(output io.Reader) error {
+	lines := bufio.NewReader(output)
+	for {
+		line, err := lines.ReadString('\n')
+		if err != nil {
+			return fmt.Errorf("%w. %s", err, initAdvice)
+		}
+		if line == greeting {
+			return nil
+		}
+	}
+}
+
 // awaitExit ends the worker if the watchdog exits early, since nothing would enforce the lease.
 func (k *watchdog) awaitExit(output io.Reader) {
 	_, err := io.Copy(io.Discard, output) // The output ends with the error of the process.
 	if !k.isClosed.Load() {
 		time.AfterFunc(20*time.Millisecond, func() { os.Exit(1) }) // A log may block.
-		log.Fatal("roster: the watchdog exited; stopping the worker")
+		message := "roster: the watchdog exited; stopping the worker"
+		if os.Getpid() == 1 {
+			message += ". It exits when the lease of PID 1 expires, which it cannot kill. " + killAdvice
+		}
+		log.Fatal(message)
 	}
 	k.hasLeft.Store(err == nil)
 	close(k.ended)

@@ -19,10 +19,14 @@ import (
 const watchdogPollInterval = 100 * time.Millisecond
 
 func init() {
-	if len(os.Args) == 1 && os.Args[0] == watchdogName {
+	// An earlier init function may have changed the arguments or the environment. A watchdog that
+	// reached main would start a worker, and that another watchdog.
+	hasName := len(os.Args) == 1 && os.Args[0] == watchdogName
+	leavePath := os.Getenv(leavePathVariable)
+	if hasName || leavePath != "" {
 		queue := &logQueue{target: slog.Default()} // The DELETE must not wait for the log.
 		status := 0
-		if err := watchdogMain(os.Getenv(leavePathVariable), queue.logger()); err != nil {
+		if err := watchdogMain(leavePath, queue.logger()); err != nil {
 			queue.logger().Error("roster: could not leave", "error", err)
 			status = 1
 		}
@@ -37,7 +41,7 @@ func watchdogMain(leavePath string, log *slog.Logger) error {
 	closeInheritedDescriptors()
 	syscall.SetNonblock(syscall.Stdin, true)
 	worker := os.Getppid()
-	os.Stdout.Write([]byte{readyByte})
+	os.Stdout.WriteString("\n" + greeting) // Another init function may have left a line unfinished.
 
 	state := watchdogMessage{KillAt: never}
 	cause := "crash"
@@ -71,7 +75,7 @@ func watchdogMain(leavePath string, log *slog.Logger) error {
 		state.KillAt = never
 		cause = "watchdog"
 		log.Error("roster: killed the worker, which was still working when its lease expired for " +
-			state.Shards)
+			state.Shards + ". " + killAdvice)
 	}
 
 	if !state.HasLeft {

@@ -225,6 +225,6 @@ func TestAWatchdogTakesOnlyWholeLines(t *testing.T) {
 		watchdog.Stdin = strings.NewReader(messages)
 		output, err := watchdog.CombinedOutput()
 		expect(t, err, nil)
-		expect(t, string(output), "\x00")
+		expect(t, string(output), "\nroster-watchdog ready\n")
 	}
 }
