@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import roster.Request.Purpose;
 
@@ -92,8 +93,9 @@ final class Member {
   private boolean hasLostContact; // The lease was not renewed in time, and that has been counted.
   private boolean hasJoined; // as this or an earlier member
 
-  /** Starts the watchdog, which must know the member before the cluster does. */
-  Member(WorkerContext context, boolean isRejoin) throws IOException {
+  /** Starts the {@link Watchdog}, which must know the member before the cluster does. */
+  Member(WorkerContext context, boolean isRejoin, BooleanSupplier isShutdown)
+      throws IOException, InterruptedException {
     this.context = context;
     events = context.events;
     hasJoined = isRejoin;
@@ -101,8 +103,8 @@ final class Member {
     stalls = new Stalls(context);
     slowStops = new SlowStops(events);
     path = "/v1/groups/%s/members/%s".formatted(Nodes.quote(context.group), UUID.randomUUID());
-    watchdog =
-        new Watchdog(path + "?restart_timeout_ms=" + context.restartTimeoutMs, context.nodes);
+    var leavePath = path + "?restart_timeout_ms=" + context.restartTimeoutMs;
+    watchdog = new Watchdog(leavePath, context.nodes, events, isShutdown);
     deadlines = new Deadlines(watchdog, events);
   }
 

@@ -4,19 +4,40 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 
 /** The worker's side of a {@link WatchdogProcess}: it starts that, and sends it the deadlines. */
 final class Watchdog {
+  private static final String SHELL = "/bin/sh";
+
   // Only a shell can ignore signals and leave the process group.
   private static final String DETACH =
       """
       trap '' HUP INT TERM TSTP USR1
-      unset JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS
-      exec $(command -v setsid) "$0" -Xint -Xmx16m -Xrs -XX:+UseSerialGC -XX:-UsePerfData "$@"
+      exec $(command -v setsid) "$0" "$@"
       """;
 
+  private static final List<String> JVM_OPTIONS =
+      List.of("-Xint", "-Xmx16m", "-XX:+UseSerialGC", "-XX:-UsePerfData");
+
+  /** They would give the watchdog the application's agents, ports and heap. */
+  private static final List<String> OPTION_VARIABLES =
+      List.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS");
+
+  private static final String JAVA = System.getProperty("java.home") + "/bin/java";
+
+  private static final int GREETING_WARNING_MS = 10_000;
+  private static final int SHUTDOWN_POLL_INTERVAL_MS = 50;
   private static final int LAST_LOG_WAIT_MS = 20;
 
   private final Process process;
@@ -24,14 +45,24 @@ final class Watchdog {
   private String sentAuthorization = "";
   private volatile boolean isClosed;
 
-  /** Returns when the process is ready. It will send a DELETE to leavePath at its end. */
-  Watchdog(String leavePath, Nodes nodes) throws IOException {
+  /**
+   * Returns when the process is ready. It will send a DELETE to leavePath at its end.
+   *
+   * @throws CancellationException if the worker is shut down before that
+   */
+  Watchdog(String leavePath, Nodes nodes, Events events, BooleanSupplier isShutdown)
+      throws IOException, InterruptedException {
     this.nodes = nodes;
     try (var classPath = new WatchdogClassPath()) {
       process = launch(classPath.resolve(), leavePath);
-      // The JVM may print warnings first.
-      if (process.inputReader().lines().noneMatch(WatchdogProcess.READY::equals)) {
-        throw new IOException("the watchdog did not start");
+      boolean isReady = false;
+      try {
+        awaitGreeting(events, isShutdown);
+        isReady = true;
+      } finally {
+        if (!isReady) {
+          process.destroyForcibly(); // It knows no member yet, and may never read its pipe.
+        }
       }
     }
     Threads.spawn("watchdog", this::haltIfWatchdogEnds);
@@ -74,14 +105,53 @@ final class Watchdog {
   }
 
   private Process launch(String classPath, String leavePath) throws IOException {
-    var java = System.getProperty("java.home") + "/bin/java";
-    var mainClass = WatchdogProcess.class.getName();
-    var builder = new ProcessBuilder("/bin/sh", "-c", DETACH, java, "-cp", classPath, mainClass);
-    builder.command().addAll(nodes.configuredUrls);
+    var command = new ArrayList<String>();
+    if (Files.isExecutable(Path.of(SHELL))) {
+      command.addAll(List.of(SHELL, "-c", DETACH));
+    }
+    command.add(JAVA);
+    command.addAll(JVM_OPTIONS);
+    command.addAll(List.of("-cp", classPath, WatchdogProcess.class.getName()));
+    command.addAll(nodes.configuredUrls);
+
+    var builder = new ProcessBuilder(command);
+    OPTION_VARIABLES.forEach(builder.environment()::remove);
     // Secrets go into the environment, since all users can read a command line.
     builder.environment().putAll(nodes.authenticator.environment);
     builder.environment().put(WatchdogProcess.LEAVE_PATH_VARIABLE, leavePath);
     return builder.redirectError(ProcessBuilder.Redirect.INHERIT).start();
+  }
+
+  /** The wait has no limit, since a healthy JVM can take long to start on a starved CPU. */
+  private void awaitGreeting(Events events, BooleanSupplier isShutdown)
+      throws IOException, InterruptedException {
+    // The JVM may print warnings first.
+    var greeting =
+        new FutureTask<>(
+            () -> process.inputReader().lines().anyMatch(WatchdogProcess.READY::equals));
+    Threads.spawn("greeting", greeting);
+
+    long warnAtMs = Clock.nowMs() + GREETING_WARNING_MS;
+    while (!isShutdown.getAsBoolean()) {
+      try {
+        boolean hasGreeted = greeting.get(SHUTDOWN_POLL_INTERVAL_MS, TimeUnit.MILLISECONDS);
+        if (!hasGreeted) {
+          throw new IOException("the watchdog did not start; see standard error for " + JAVA);
+        }
+        return;
+      } catch (ExecutionException error) {
+        throw new IOException("cannot read the watchdog's output", error);
+      } catch (TimeoutException notYet) {
+        if (Clock.nowMs() >= warnAtMs) {
+          warnAtMs = Clock.NEVER;
+          events.warn(
+              "the watchdog is not ready after %d s, and the worker waits for it."
+                      .formatted(GREETING_WARNING_MS / 1000)
+                  + " It is a second JVM (%s), which probably lacks CPU or memory".formatted(JAVA));
+        }
+      }
+    }
+    throw new CancellationException();
   }
 
   /** Without a watchdog, nothing would enforce the lease. */
@@ -90,8 +160,7 @@ final class Watchdog {
       process.inputReader().lines().forEach(ignored -> {});
       if (!isClosed) {
         // Writing may block, and must not delay the halt.
-        Threads.spawn(
-            "log", () -> System.err.println("roster: the watchdog exited; stopping the worker"));
+        Threads.spawn("log", Watchdog::logExit);
         Threads.pause(LAST_LOG_WAIT_MS);
       }
     } finally {
@@ -99,5 +168,15 @@ final class Watchdog {
         Runtime.getRuntime().halt(1);
       }
     }
+  }
+
+  private static void logExit() {
+    var message = new StringBuilder("roster: the watchdog exited; stopping the worker");
+    // The watchdog's own line may be lost, since it ends with the container's first process.
+    if (ProcessHandle.current().pid() == 1) {
+      message.append(". It exits when the lease of PID 1 expires, which it cannot kill. ");
+      message.append(WatchdogProcess.KILL_ADVICE);
+    }
+    System.err.println(message);
   }
 }

@@ -16,8 +16,12 @@ import java.util.Map;
  * <p>Its arguments are the configured URLs. Its standard input has the updates of {@link Watchdog}.
  */
 final class WatchdogProcess {
-  static final String READY = "ready";
+  static final String READY = "roster-watchdog ready";
   static final String LEAVE_PATH_VARIABLE = "ROSTER_LEAVE_PATH";
+  static final String KILL_ADVICE =
+      "Either the work did not stop in time, as when no node was reachable, or the JVM was paused,"
+          + " as by a debugger or a long garbage collection. Make the work stop sooner, or raise"
+          + " Worker.Builder.sessionTimeout (for a slow handover, releaseTimeout)";
 
   /** In place of a deadline, this announces an orderly leave. */
   static final long HAS_LEFT = Clock.NEVER - 1;
@@ -40,7 +44,25 @@ final class WatchdogProcess {
   }
 
   public static void main(String[] args) throws IOException, InterruptedException {
+    outlastSignals();
     new WatchdogProcess(args).run();
+  }
+
+  /**
+   * Unless a shell has made this process ignore them, SIGTERM, SIGINT and SIGHUP shut the JVM down.
+   * It keeps running while a shutdown hook does, and deleteMember() halts it regardless.
+   */
+  private static void outlastSignals() {
+    var main = Thread.currentThread();
+    Runnable awaitMain =
+        () -> {
+          try {
+            main.join();
+          } catch (InterruptedException ignored) {
+            // Nothing interrupts a shutdown hook.
+          }
+        };
+    Runtime.getRuntime().addShutdownHook(new Thread(awaitMain, "roster signal"));
   }
 
   private void run() throws IOException, InterruptedException {
@@ -49,6 +71,7 @@ final class WatchdogProcess {
     Threads.spawn("warm-up", () -> nodes.attempt("GET", "/leaderz", null, Nodes.TIMEOUT_MS));
     // The worker deletes any temporary jars when it reads READY.
     WatchdogClassPath.loadLibraries();
+    System.out.println(); // Whatever has printed before may have left a line unfinished.
     System.out.println(READY);
 
     boolean hasKilled = enforceDeadlines(reader);
@@ -83,7 +106,11 @@ final class WatchdogProcess {
     worker.destroyForcibly();
     // A container's first process cannot be killed. It halts when this output ends.
     System.out.close();
-    log("killed the worker, whose lease expired during work on " + runningShards);
+    log(
+        "killed the worker, whose lease expired during work on "
+            + runningShards
+            + ". "
+            + KILL_ADVICE);
   }
 
   /** Standard error may block, which must not delay the DELETE. */

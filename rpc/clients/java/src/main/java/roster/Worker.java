@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -302,7 +303,11 @@ public final class Worker implements Holder, AutoCloseable {
 
   private void runMembership(boolean isRejoin) throws IOException, InterruptedException {
     context.nodes.resolveAllIfDue();
-    member = new Member(context, isRejoin);
+    try {
+      member = new Member(context, isRejoin, this::isShutdown);
+    } catch (CancellationException shutDownBeforeJoining) {
+      return;
+    }
     try {
       // A shutdown() during the start of the watchdog has not seen this member.
       if (isShutdown()) {

@@ -109,7 +109,8 @@ class LeaseTest extends ServerFixture {
       proxy.status = 503;
 
       var line = awaitLine(process, "killed the worker");
-      assertTrue(line.endsWith("during work on bots/bob"), line);
+      assertTrue(line.contains("during work on bots/bob. "), line);
+      assertTrue(line.contains("debugger") && line.contains("sessionTimeout"), line);
       assertEquals(128 + 9, process.waitFor());
     } finally {
       process.destroyForcibly();
