@@ -409,7 +409,9 @@ final class Member {
     }
     // The lease was not renewed, so the next heartbeat has no time for a long poll.
     wakeup();
-    if (ABANDONED.equals(response)) {
+    // In Java 17, a record's equals() leaves its class in a cache of the JDK. That would keep the
+    // class loader of an undeployed application.
+    if (response == ABANDONED) { // NOPMD: this one object is meant
       return response;
     }
     context.requestFailureCount.increment();
