@@ -25,7 +25,7 @@ const Purpose = Object.freeze({
 // The Lookup of each socket without TLS. It may confirm the socket's address late.
 const lookups = new WeakMap();
 
-// The address that was dialled for each socket, with or without TLS.
+// The address that was dialed for each socket, with or without TLS.
 const addresses = new WeakMap();
 
 function isRemembered(socket) {
