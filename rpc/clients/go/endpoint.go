@@ -96,6 +96,8 @@ func (e *endpoint) roundTrip(req *http.Request, t *trip) (*http.Response, error)
 			conn.Close()
 		}
 	}}
+	// The pool retries by itself if a connection was closed while idle. That one is not the failure.
+	trace.GetConn = func(string) { t.address.Store(nil) }
 	ctx := httptrace.WithClientTrace(context.WithValue(req.Context(), tripKey{}, t), trace)
 
 	resp, err := e.transport.RoundTrip(req.WithContext(ctx))

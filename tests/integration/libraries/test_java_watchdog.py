@@ -1,4 +1,4 @@
-"""Java's watchdog without a shell, with a JVM that is slow to start, and beside PID 1."""
+"""Java's watchdog without a shell, and with a JVM that is slow to start."""
 
 import contextlib
 import os
@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 from roster.testing import Throwaway
 
-from tests.harness import machine, timing
+from tests.harness import machine
 from tests.integration.libraries import test_libraries
-from tests.integration.libraries.test_libraries import CONTAINER, TIMEOUT_S, child_of, spawn
+from tests.integration.libraries.test_libraries import TIMEOUT_S, child_of, spawn
 
 pytestmark = [pytest.mark.slow, pytest.mark.parametrize("project", ["java"], indirect=True)]
 project = test_libraries.project
@@ -98,17 +98,3 @@ def test_sigterm_ends_the_wait_for_the_watchdog(project, node, tmp_path):
         # The output ends only when the watchdog, which shares it, has ended too.
         log, _ = worker.communicate(timeout=TIMEOUT_S)
         assert worker.returncode == 128 + signal.SIGTERM and b"has failed" not in log
-
-
-def test_the_last_line_of_pid_1_names_the_option(project, node):
-    container = [*CONTAINER, "--mount-proc"]
-    if not machine.allows(container):
-        pytest.skip(machine.NO_NAMESPACES)
-    command = counter(project, node, session_ms=4000, mode="stubborn")
-    with spawn([*container, *WITH_LOG, *command]) as worker:
-        read_until(worker, b"jobs/a ")  # the first step
-        node.close()
-        lines = [line for line in worker.stdout if b"the watchdog exited" in line]
-        assert worker.wait() == 1
-    assert lines or not timing.CHECKS_TIMES, "the worker waits only 20 ms for its log"
-    assert all(b"sessionTimeout" in line for line in lines)

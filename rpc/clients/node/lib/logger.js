@@ -62,10 +62,19 @@ function onlyPrintsWarnings() {
   return hasOneListener && printsWarnings() && !/--(disable|trace)-warning/.test(nodeFlags());
 }
 
-// Whether process.emitWarning() writes to standard error. --no-warnings removes Node's listener.
+// Whether Node writes warnings to standard error. --no-warnings removes its listener.
 function printsWarnings() {
-  const hasNodesListener = process.listeners('warning').some(({ name }) => name === 'onWarning');
+  const hasNodesListener = process.listeners('warning').some(isNodesListener);
   return hasNodesListener && !nodeFlags().includes('--redirect-warnings');
+}
+
+// The application's own listener may write there too.
+function mayPrintWarnings() {
+  return printsWarnings() || !process.listeners('warning').every(isNodesListener);
+}
+
+function isNodesListener({ name }) {
+  return name === 'onWarning';
 }
 
 function nodeFlags() {
@@ -75,7 +84,7 @@ function nodeFlags() {
 // The stream to which a line of that level goes. Undefined if there is none, or if it is unknown.
 function streamOf(option, level) {
   if (option === undefined) {
-    const isPrinted = level === 'warn' ? printsWarnings() : DEFAULT_OUTPUT.info.enabled;
+    const isPrinted = level === 'warn' ? mayPrintWarnings() : DEFAULT_OUTPUT.info.enabled;
     return isPrinted ? process.stderr : undefined;
   }
   if (option instanceof Console) {

@@ -9,7 +9,7 @@ const { FLUSH_TIMEOUT_MS } = require('./log-queue');
 const stderr = require('./stderr');
 const { CLOCK_POLL_MS, now } = require('./time');
 const { Transport } = require('./transport');
-const { GREETING } = require('./watchdog');
+const { GREETING, KILL_ADVICE } = require('./watchdog');
 
 const CHANNEL_FD = 3;
 const O_CLOEXEC = 0o2000000;
@@ -44,11 +44,7 @@ function killWorker() {
   }
   process.kill(workerPid, 'SIGKILL');
   state.cause = 'watchdog';
-  log(
-    `killed the worker, whose lease expired during work on ${state.shards}. ` +
-      'The likely cause is a blocked event loop, or else work that did not stop while no node ' +
-      'was reachable. Shorten such work, or raise sessionTimeoutMs',
-  );
+  log(`killed the worker, whose lease expired during work on ${state.shards}. ${KILL_ADVICE}`);
 }
 
 // It does not wait for the reader.

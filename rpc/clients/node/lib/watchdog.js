@@ -24,6 +24,9 @@ const THREAD_POOL_SIZE = 10;
 
 const GREETING = 'roster-watchdog ready';
 const GREETING_WARNING_MS = 10000; // The wait goes on, since a starved CPU can take longer.
+const KILL_ADVICE =
+  'The likely cause is a blocked event loop, or else work that did not stop while no node was ' +
+  'reachable. Shorten such work, or raise sessionTimeoutMs';
 
 // Throws if this process cannot have a watchdog, and warns if that cannot protect it.
 function checkProcess(warn) {
@@ -213,14 +216,16 @@ class Watchdog {
 
 // Without the watchdog, nothing would enforce the lease.
 function endWorker() {
+  let message = 'roster: the watchdog exited; stopping the worker';
+  if (process.pid === 1) {
+    message += `. It exits when the lease of PID 1 expires, which it cannot kill. ${KILL_ADVICE}`;
+  }
   try {
     // A log that nobody reads must not hold us.
-    stderr.withoutBlocking(() =>
-      writeSync(2, 'roster: the watchdog exited; stopping the worker\n'),
-    );
+    stderr.withoutBlocking(() => writeSync(2, `${message}\n`));
   } finally {
     process.exit(1);
   }
 }
 
-module.exports = { GREETING, Watchdog, checkProcess };
+module.exports = { GREETING, KILL_ADVICE, Watchdog, checkProcess };

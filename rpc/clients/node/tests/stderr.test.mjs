@@ -18,6 +18,9 @@ const PRELUDE = `
   function startChild() {
     require('node:child_process').spawnSync('true', { stdio: ['ignore', 'ignore', 'inherit'] });
   }
+  function printChanges() {
+    process.stderr._handle.setBlocking = () => fs.writeSync(1, 'changed;');
+  }
   function printMode() {
     const [, flags] = /flags:\\s*(\\d+)/.exec(fs.readFileSync('/proc/self/fdinfo/2', 'utf8'));
     fs.writeSync(1, parseInt(flags, 8) & fs.constants.O_NONBLOCK ? 'non-blocking;' : 'blocking;');
@@ -29,8 +32,8 @@ function outputOf(script, flags = []) {
 }
 
 for (const [line, script, flags] of [
-  ['a disabled line', "toQueuedLogger().info({}, 'assigned')"],
-  ['a disabled warning', "toQueuedLogger().warn({}, 'lost')", ['--no-warnings']],
+  ['a disabled line', "printChanges(); toQueuedLogger().info({}, 'assigned')"],
+  ['a disabled warning', "printChanges(); toQueuedLogger().warn({}, 'lost')", ['--no-warnings']],
   ['a line for another logger', "toQueuedLogger({ info: printMode }).info({}, 'assigned')"],
   ['a warning that is written', "toQueuedLogger().warn({}, 'lost')"],
 ]) {
@@ -78,6 +81,10 @@ test('standard error blocks again after a warning that has a listener', () => {
 for (const [logger, script, redirection = ''] of [
   ['the default logger', 'toQueuedLogger().warn({}, line)'],
   ['a listener', "process.on('warning', () => {}); toQueuedLogger().warn({}, line)"],
+  [
+    "a listener in place of Node's",
+    "process.removeAllListeners('warning').on('warning', console.error); toQueuedLogger().warn({}, line)",
+  ],
   ['the console', 'toQueuedLogger(console).warn({}, line)'],
   ['the console after 2>&1', 'toQueuedLogger(console).info({}, line)', '>&2'],
 ]) {

@@ -39,6 +39,11 @@ OPTIONS = ["-I", "-S", "-c", PROGRAM]  # The worker's pid, its tag and ROOT foll
 STDIN, STDOUT = 0, 1  # A frozen application may have replaced sys.stdin and sys.stdout.
 GREETING = b"roster-watchdog ready"
 GREETING_WARNING_S = 10  # The wait goes on, since a starved CPU can take longer.
+KILL_ADVICE = (
+    "The likely cause is work that did not stop while no node was reachable, or a process that "
+    "stood still, as under a debugger or in a call that holds the GIL. "
+    "Shorten such work, or raise session_timeout"
+)
 POLL_S = 0.1  # Timeouts stop during suspend, so the watchdog polls the clock.
 # A service manager sends these to all processes of a service, to stop or to reload it.
 IGNORED_SIGNALS = signal.SIGHUP, signal.SIGINT, signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2
@@ -150,10 +155,14 @@ class Watchdog(threading.Thread):
         self.process.communicate()
         if not self.is_closed:
             try:
-                if os.getpid() != 1:  # Otherwise the kernel kills them.
+                message = "the watchdog exited; stopping the worker"
+                if os.getpid() == 1:  # The kernel then kills the children.
+                    message += ". It exits when the lease of PID 1 expires, which it cannot kill. "
+                    message += KILL_ADVICE
+                else:
                     _children.kill_tagged(self.tag)
                 threading.Timer(0.02, os._exit, [1]).start()  # A log that nobody reads blocks.
-                log.error("the watchdog exited; stopping the worker")
+                log.error(message)
             finally:
                 os._exit(1)
 
@@ -219,12 +228,10 @@ def main() -> None:
     cause = supervise(worker, tag, state)
     if cause == "watchdog":
         queued_log.error(
-            "roster: killed the worker (pid %d), since its lease expired while it worked on %s. "
-            "The likely cause is work that did not stop while no node was reachable, or a process "
-            "that stood still, as under a debugger or in a call that holds the GIL. "
-            "Shorten such work, or raise session_timeout",
+            "roster: killed the worker (pid %d), since its lease expired while it worked on %s. %s",
             worker,
             state["running"],
+            KILL_ADVICE,
         )
     if "nodes" in state:
         delete_member(state, cause)

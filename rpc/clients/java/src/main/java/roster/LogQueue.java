@@ -42,14 +42,12 @@ final class LogQueue {
     } else {
       droppedCount++;
     }
-    if (!hasThread) {
-      // If this fails, the next line tries again.
-      hasThread = Threads.trySpawn("log", this::writeLines).isPresent();
-    }
+    startWriting();
   }
 
   /** Waits until all lines are written, for a second at most. An interrupt remains set. */
   synchronized void flush() {
+    startWriting();
     long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(FLUSH_TIMEOUT_MS);
     try {
       while (!lines.isEmpty() && !isBlocked) {
@@ -59,6 +57,13 @@ final class LogQueue {
       }
     } catch (InterruptedException interrupted) {
       Thread.currentThread().interrupt();
+    }
+  }
+
+  /** This fails at the process's limit of threads. The next line or flush then tries again. */
+  private synchronized void startWriting() {
+    if (!hasThread && !lines.isEmpty()) {
+      hasThread = Threads.trySpawn("log", this::writeLines).isPresent();
     }
   }
 
