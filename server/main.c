@@ -389,6 +389,7 @@ int main(int argc, char **argv)
     size_thread_pool();
     configure_malloc();
     log_detect_journal();
+    log_reopen_terminal();
     seed_hash_tables();
     handle_broken_invariants();
     crash_install_handlers();

@@ -1,5 +1,6 @@
 #include "server/system/log/log.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -7,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <syslog.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "rpc/base/minmax.h"
@@ -22,6 +24,7 @@ enum { HEAD_BYTES = 48, TAIL_BYTES = 64 };
 static _Atomic enum log_level min_level = LOG_LEVEL_INFO;
 static _Atomic uint32_t lost;   /* lines that were lost since the last one that was written */
 static _Atomic bool is_cut_off; /* only the beginning of the last line was written */
+static int output_fd = STDERR_FILENO;
 static bool is_journal;
 static _Atomic bool is_json;
 static log_observer_fn *_Atomic warning_observer;
@@ -40,6 +43,24 @@ void log_detect_journal(void)
         snprintf(ours, sizeof ours, "%llu:%llu", (unsigned long long)status.st_dev,
                  (unsigned long long)status.st_ino);
         is_journal = strcmp(journal, ours) == 0;
+    }
+}
+
+/* O_NONBLOCK on standard error itself would also apply to the shell that shares it. */
+void log_reopen_terminal(void)
+{
+    if (!isatty(STDERR_FILENO)) {
+        return;
+    }
+
+    int flags = O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC;
+    int fd = open("/proc/self/fd/2", flags);
+    /* That fails if the terminal belongs to another user. The controlling one has a second name. */
+    if (fd < 0 && tcgetsid(STDERR_FILENO) == getsid(0)) {
+        fd = open("/dev/tty", flags);
+    }
+    if (fd >= 0) {
+        output_fd = fd;
     }
 }
 
@@ -108,7 +129,7 @@ static size_t put_head(char *line, size_t size, enum log_level level)
 
 static bool is_writable(void)
 {
-    struct pollfd output = {.fd = STDERR_FILENO, .events = POLLOUT};
+    struct pollfd output = {.fd = output_fd, .events = POLLOUT};
     return poll(&output, 1, 0) == 1 && (output.revents & POLLOUT) != 0;
 }
 
@@ -119,7 +140,7 @@ static bool put_bytes(const char *bytes, size_t len)
     size_t at = 0;
     while (at < len && is_writable()) {
         size_t piece = min(len - at, LOG_PIECE_BYTES);
-        ssize_t written = write(STDERR_FILENO, bytes + at, piece);
+        ssize_t written = write(output_fd, bytes + at, piece);
         if (written <= 0) {
             break;
         }

@@ -4,8 +4,9 @@
  *
  * A line has an event name, then key=value pairs. These names stay the same from release to
  * release. A line that cannot be written at once is lost (full disk, closed pipe, a reader that
- * does not read), and the next line says how many were lost. Only a regular file can make the node
- * wait, because poll() always reports it as writable. */
+ * does not read), and the next line says how many were lost. A regular file can make the node
+ * wait, because poll() always reports it as writable. So can a terminal that could not be
+ * reopened. */
 #ifndef SERVER_SYSTEM_LOG_LOG_H
 #define SERVER_SYSTEM_LOG_LOG_H
 
@@ -19,6 +20,11 @@ enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_INFO, LOG_LEVEL_WARN, LOG_LEVEL_ERRO
 /* Finds out whether stderr is systemd's journal. If so, a line begins with its priority in place of
  * the time, which the journal adds: "<6>INFO listening ...". */
 void log_detect_journal(void);
+
+/* If stderr is a terminal, writes to it through a private non-blocking descriptor from now on. A
+ * terminal that poll() reports as writable may have no room for a whole line. Changes nothing if
+ * the terminal cannot be opened. Call it before any thread starts. */
+void log_reopen_terminal(void);
 
 /* Writes each line as a JSON object (log_json.h), so no key may be named time, level or event.
  * Such lines are not batched. */

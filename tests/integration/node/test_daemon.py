@@ -503,6 +503,25 @@ class Signals(NodeTest):
         self.assertIn(b"INFO reloaded", got)
         self.assertIn(b"INFO stopped\n", got)
 
+    def test_a_terminal_that_nobody_reads(self):
+        node = self.make()
+        reader, terminal = os.openpty()
+        self.addCleanup(os.close, reader)
+        self.addCleanup(os.close, terminal)
+        node.process = subprocess.Popen(node.arguments(), stdin=subprocess.DEVNULL, stderr=terminal)
+        got = b""
+        while b" leading term=" not in got:
+            got += os.read(reader, 4096)
+
+        with node.dial() as raw:
+            for i in range(100):  # each write has 2 to 3 KB, and a terminal holds at most 68
+                node.process.send_signal(signal.SIGUSR1)
+                raw.put(heartbeat_v1(i))
+                self.assertEqual(len(raw.frame()), 10)
+        self.assertTrue(os.get_blocking(terminal), "a shell may share the descriptor")
+        node.process.send_signal(signal.SIGTERM)
+        self.assertEqual(node.process.wait(SECONDS), 0)
+
     def test_term_while_it_waits_for_its_peers(self):
         """A node starts for the first time, and its peers cannot be found. It responds, and ends
         when it is instructed to."""
