@@ -157,6 +157,7 @@ class Nodes(Case):
         done = self.ctl("cluster", "remove", "3", "--force")
         self.assertEqual(done.returncode, OK, done)
         self.wait(is_reported, 20, "no finding")
+        self.assertIn("cluster replace", " ".join(self.ctl("doctor").stdout.split()))
         self.wait_findings()
 
     def test_full_disks(self):
