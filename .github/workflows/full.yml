@@ -25,11 +25,11 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version: stable
+          go-version: "1.26"
           cache: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 24
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -35,11 +35,11 @@ jobs:
         run: grep -F "project(roster VERSION ${GITHUB_REF_NAME#v} " CMakeLists.txt
       - uses: actions/setup-go@v5
         with:
-          go-version: stable
+          go-version: "1.26"
           cache: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 24
       - run: deploy/package --release --out .build/files ${{ inputs.allow_outdated && '--allow-outdated' || '' }}
       - run: deploy/need python3-pytest python3-pytest-xdist python3-prometheus-client
       - run: /usr/bin/pytest -m slow tests/compatibility/test_architectures.py

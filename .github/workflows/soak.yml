@@ -28,11 +28,11 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version: stable
+          go-version: "1.26"
           cache: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 24
       - run: deploy/need default-jdk-headless maven python3-venv
       - run: tests/soak/run --minutes 120 ${{ matrix.kind }}
       - uses: actions/upload-artifact@v4

@@ -25,12 +25,12 @@ jobs:
           fetch-depth: 0 # with the tags, against which the frozen files of releases are checked
       - uses: actions/setup-go@v5
         with:
-          go-version: stable
+          go-version: "1.26"
           cache: false
       - run: .ci/run
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 24
       - run: deploy/site/build
       - uses: actions/upload-artifact@v4
         if: failure()
