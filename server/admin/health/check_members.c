@@ -306,7 +306,15 @@ static void compare_subscriptions(struct check *check)
     }
 }
 
-/* Decides whether a deploy may still be running. Mixed subscriptions are normal during one. */
+/* How long the members must stay the same before a deploy counts as complete. */
+static int64_t settle_ms(const struct check *check)
+{
+    int32_t delay_ms =
+        group_policy_setting(check->slot->committed, GROUP_SETTING_REBALANCE_DELAY_MS, 0);
+    return SETTLED_THRESHOLDS * check->threshold_ms + delay_ms;
+}
+
+/* Decides whether a deploy may still be running. */
 static void check_settled(struct check *check, uint64_t members_sum)
 {
     struct group_track *track = check->track;
@@ -314,16 +322,22 @@ static void check_settled(struct check *check, uint64_t members_sum)
         track->members_sum = members_sum;
         track->members_ms = track->now_ms;
     }
-    int32_t delay_ms =
-        group_policy_setting(check->slot->committed, GROUP_SETTING_REBALANCE_DELAY_MS, 0);
-    int64_t settle_ms = SETTLED_THRESHOLDS * check->threshold_ms + delay_ms;
-    check->is_settled = check_elapsed_ms(check, track->members_ms) >= settle_ms;
+    check->is_settled = check_elapsed_ms(check, track->members_ms) >= settle_ms(check);
+}
 
+void check_mixed_subscriptions(struct check *check)
+{
+    /* Some frameworks make one consumer for each topic, which is harmless while all are read. */
     struct finding *mixed = &check->findings[FINDING_MIXED_SUBSCRIPTIONS];
-    if (mixed->members_count <= 1) {
+    bool has_unread_shards =
+        check->has_unsubscribed_owner || check->findings[FINDING_UNOWNED].count > 0;
+    if (mixed->members_count <= 1 || !has_unread_shards) {
         return;
     }
-    if (check_lasts(check, FINDING_MIXED_SUBSCRIPTIONS, track->members_ms, settle_ms)) {
+
+    /* The subscriptions also differ during a deploy. */
+    int64_t since_ms = check->track->members_ms;
+    if (check_lasts(check, FINDING_MIXED_SUBSCRIPTIONS, since_ms, settle_ms(check))) {
         mixed->count = 1;
     }
 }

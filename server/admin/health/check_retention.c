@@ -109,6 +109,11 @@ void check_retention_track(struct check *check, const struct sample *sample)
     if (committed < 0 || committed >= start) {
         return;
     }
+    /* Kafka may have a later offset, from a transaction whose outcome is not yet known here. Kafka
+     * Streams deletes the records of its repartition topics as soon as it has committed them. */
+    if (!was_open && offset_row_authority(sample->row) == AUTHORITY_PENDING) {
+        return;
+    }
     if (has_left_topic(check, topic)) {
         check->has_gaps_in_left_topics = true;
         return;

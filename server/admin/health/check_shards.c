@@ -404,6 +404,24 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
     }
 }
 
+/* The assignor of a classic group may ignore its members' subscriptions. Returns how many bytes
+ * were read. */
+static size_t check_owner_subscribes(struct check *check,
+                                     const struct topic *topic,
+                                     const struct sample *sample)
+{
+    bool is_running = sample->owner != NULL && shard_status_is_running(sample->track->status);
+    if (!is_running || !check_has_mixed_classic_members(check)) {
+        return 0;
+    }
+
+    const struct group *group = check->slot->committed;
+    if (!group_member_subscribes(group, sample->owner, topic)) {
+        check->has_unsubscribed_owner = true;
+    }
+    return group_member_metadata(group, sample->owner).len;
+}
+
 static void check_partitions(struct check *check, struct topic_track *track)
 {
     /* By itself, the gateway fetches the ends only of topics that have committed offsets. */
@@ -429,8 +447,9 @@ static void check_partitions(struct check *check, struct topic_track *track)
         if (sample.track->backlog != NULL) {
             track->had_work = true;
         }
+        size_t subscription_bytes = check_owner_subscribes(check, topic, &sample);
         size_t metadata_bytes = sample.row == NULL ? 0 : offset_row_metadata(sample.row).len;
-        check_step(check, SHARD_BYTES + metadata_bytes);
+        check_step(check, SHARD_BYTES + subscription_bytes + metadata_bytes);
     }
 }
 

@@ -22,7 +22,7 @@ enum remedy_id {
 #undef REMEDY
 };
 
-enum { REMEDY_ALTERNATIVES = 5 };
+enum { REMEDY_ALTERNATIVES = 6 };
 
 /* Its command is `rosterctl NOUN VERB GROUP POSITION OPERAND OPTIONS`. */
 struct remedy {

@@ -435,6 +435,7 @@ static bool is_console_consumer(const struct group *group)
 /* Runs after the members and shards. A step may refine the findings of those before it. */
 static void draw_conclusions(struct check *check)
 {
+    check_mixed_subscriptions(check);
     check_group(check);
     check_numbers(check);
     check_unlisted(check);

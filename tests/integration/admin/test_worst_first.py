@@ -1,6 +1,6 @@
 """Lists mark all that a finding names, sort it first, and count the items of all their pages."""
 
-from tests.harness import consumers, http_api, worker_api
+from tests.harness import groups, http_api, worker_api
 
 HOUR_MS = 3_600_000
 
@@ -79,11 +79,11 @@ class WorstFirst(worker_api.Case):
     def test_all_consumers_that_differ_from_the_majority_are_marked(self):
         self.begin(settings={"health.threshold.ms": 240})
         self.cluster.create_topic("other", 1)
+        members = []
         for name, topics, count in ("usual", ["jobs", "other"], 13), ("odd", ["jobs"], 12):
-            for _ in range(count):
-                member = consumers.Member(self.cluster, "g", name, topics)
-                self.addCleanup(member.close)
-                member.send_heartbeat()
+            about = {"session_ms": 600_000, "protocols": [("range", groups.subscription(topics))]}
+            members += [self.member(self.cluster, "g", name, **about) for _ in range(count)]
+        groups.rebalance(members, [])
 
         def mixed():
             marks = self.marks("groups/g?sort=health", "members", "client_id")

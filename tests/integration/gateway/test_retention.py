@@ -144,6 +144,14 @@ class Gaps(Retention):
         self.delete_records([100 + GAP_MAX + 1])
         self.wait_found(f"up to {GAP_MAX + 1} records")
 
+    def test_no_gap_opens_while_a_transaction_may_have_passed_it(self):
+        self.stop_at([100])
+        self.assertEqual(self.client().transact({0: 600}), 0)
+        self.delete_records([600])
+        self.assertNotIn(CODE, self.findings())
+        self.kafka.end(self.group, commits=False)
+        self.wait_found("up to 500 records")
+
     def test_the_command_also_closes_a_small_gap(self):
         """A consumer would reset that offset too."""
         self.stop_at([100, 599, 700])

@@ -342,6 +342,30 @@ class Stalls(Case):
         found = self.until_stalled("subscribe to different topics")
         self.assertIn("stack dump", found["advice"])
 
+    def test_an_open_transaction_is_named_under_each_owner(self):
+        self.stall_on_first_owner()
+        self.assertIn("open transaction", str(self.until_stalled("a lag of")["alternatives"]))
+        self.change_owners()
+        found = self.until_stalled("outlasted a change of owner")
+        self.assertIn("open transaction", str(found["alternatives"]))
+
+    def test_different_subscriptions_are_a_finding_only_while_a_shard_is_unread(self):
+        def until_findings(*codes):
+            self.until("idle_members", *codes)  # that one shows that the members have settled
+
+        mail = [("mail", 0)]
+        self.watch(120, shards=1)
+        self.cluster.create_topic("mail", 1)
+        self.form("range", [JOBS[:1], mail, []], [["jobs"], ["mail"], ["mail"]])
+        until_findings()
+
+        self.assign([mail, JOBS[:1], []])
+        until_findings("mixed_subscriptions")
+        self.assign([JOBS[:1], [], []])
+        until_findings("mixed_subscriptions", "unowned")
+        self.assign([JOBS[:1], mail, []])
+        until_findings()
+
     def test_one_consumer_has_all_small_topics_and_serves_only_some(self):
         self.watch()
         topics = [topic for topic, _ in SMALL_TOPICS]

@@ -330,9 +330,9 @@ class Consumers(Case):
         self.until("unowned")
         self.assertGreater(time.monotonic() - began, 1)
 
-    def test_members_that_do_not_belong_together(self):
-        def join(name, topics=("jobs",)):
-            members.append(consumers.Member(self.cluster, "g", name, topics))
+    def test_more_members_than_shards(self):
+        def join(name):
+            members.append(consumers.Member(self.cluster, "g", name, ["jobs"]))
             self.addCleanup(members[-1].close)
 
         def heartbeats():
@@ -344,10 +344,6 @@ class Consumers(Case):
         join("billing-east")
         join("billing-west")
         self.assertEqual(self.until("idle_members", step=heartbeats)["count"], 1)
-        http_api.send(self.cluster.admin_ports[1], "PUT", "/v1/topics/other/shards/a", {})
-        join("audit-1", ["jobs", "other"])
-        found = self.until("mixed_subscriptions", "idle_members", step=heartbeats)
-        self.assertIn(members[2].id, found["members"])
 
     def subscriber(self, *topics):
         protocols = [("range", groups.subscription(topics))]
