@@ -15,8 +15,11 @@ if "--gevent" in sys.argv:
     sys.argv.remove("--gevent")
     importlib.import_module("gevent.monkey").patch_all()
 
+from support import wait_until
+
 import roster
 from roster._health import MAX_FIELD_BYTES, bounded
+from roster._log_queue import queued_log
 from roster._transport import Response
 from roster.testing import Throwaway
 
@@ -73,6 +76,7 @@ class Stalls(unittest.TestCase):
 
         with self.assertLogs("roster", "WARNING") as logs, self.worker(work, 240):
             self.await_locations([body_of(query)] * 240)
+            wait_until(lambda: not queued_log.records)
             logged = len(logs.output)
             for _ in range(3):
                 self.await_locations([body_of(query)] * 240)
