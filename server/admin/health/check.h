@@ -155,10 +155,11 @@ struct check {
     int32_t most_strikes;     /* of any shard */
     int32_t second_most_strikes; /* of any other shard */
     bool has_blocked_shards;     /* an owner seems blocked, or has left in that state */
-    bool
-        has_unsubscribed_owner; /* a classic member owns a shard of a topic that it does not read */
-    bool has_ended_shards;      /* some are sealed or retired */
-    bool lacks_ends;            /* of Kafka's partitions */
+    bool has_ended_shards;       /* some are sealed or retired */
+    bool lacks_ends;             /* of Kafka's partitions */
+
+    /* From check_shards() too: a classic member owns a shard of a topic that it does not read. */
+    bool has_unsubscribed_owner;
 
     /* From check_stalled_track(): the stalled shards that later owners have not advanced. */
     int32_t outlasting_stalls_count;
