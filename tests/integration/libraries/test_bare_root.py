@@ -1,5 +1,5 @@
-"""Runs each library as in a distroless image: in a read-only root that has only its runtime, without
-a shell, a temporary folder or privileges. Select a language with -k."""
+"""Runs each library as in a distroless image: in a read-only root that has only its runtime,
+without a shell, a temporary folder or privileges. Select a language with -k."""
 
 import contextlib
 import os

@@ -53,6 +53,7 @@ Test(driver, proposes_nothing_to_a_closed_log)
     struct config config;
     config_init(&config);
     struct coordinator_limits limits = config_limits(&config);
+    config_close(&config);
     cr_assert_eq(uv_loop_init(&loop), 0);
     driver_init(&driver, &loop, &limits, 1, (struct driver_events){0});
     driver.log = (struct raftlog *)(void *)&memory;
@@ -106,6 +107,7 @@ static void open_driver(void)
     struct config config;
     config_init(&config);
     struct coordinator_limits limits = config_limits(&config);
+    config_close(&config);
     cr_assert_eq(uv_loop_init(&loop), 0);
     driver_init(&driver, &loop, &limits, 1, (struct driver_events){0});
     cr_assert_eq(driver_log_open(&driver, &(struct raftlog_options){0}, NULL, 0), START_OK);
