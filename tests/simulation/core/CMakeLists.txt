@@ -97,3 +97,4 @@ add_test(NAME core.random.no_room_for_assignment COMMAND sim_sliced --seed 10491
 add_test(NAME core.random.revocation_at_old_leader COMMAND sim_sliced --latest --seed 1210615108)
 add_test(NAME core.random.two_stale_lists_in_flight COMMAND sim_sliced --latest --seed 52923446)
 add_test(NAME core.random.downgrade_rejected COMMAND sim_random --mixed --rejected-inputs --seed 9)
+add_test(NAME core.random.hang_during_move COMMAND sim_random --policy --seed 880118)

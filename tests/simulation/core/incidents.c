@@ -228,9 +228,11 @@ static void crash_all(struct sim *sim)
     set(sim, GROUP_SETTING_CRASH_BACKOFF, true);
     for (int i = 1; i <= CRASHES; i++) {
         restart(sim, stop_all(sim, true));
+        int64_t began_ms = liveness_last_resume_ms(sim);
         stages_settle(sim);
+        bool is_late = began_ms + sim->settled_ms > liveness_deadline_ms(sim, began_ms, RETURN_MS);
         /* Reading sealed shards to their ends takes its own time. */
-        if (sim->settled_ms > RETURN_MS && !sim->options.has_shards) {
+        if (is_late && !sim->options.has_shards) {
             sim_fail(sim, "after crash %d of all members, the group took %" PRId64 " ms to settle",
                      i, sim->settled_ms);
         }
@@ -292,10 +294,10 @@ static void begin_move(struct sim *sim)
     call_as_gateway(sim, REQUEST_OFFSET_SYNC_ROUTE, &route);
     run_for(sim, rng_below(&sim->rng, sim->options.session_ms / 2));
     maybe_fail_over(sim);
-    int64_t until_ms = sim->now_ms + MOVE_MS;
+    int64_t began_ms = sim->now_ms;
     bool waits = rng_per_mille(&sim->rng, 500);
     while (waits && group_of(sim) != NULL && group_of(sim)->members_count > 0) {
-        if (sim->now_ms > until_ms) {
+        if (sim->now_ms > liveness_deadline_ms(sim, began_ms, MOVE_MS)) {
             sim_fail(sim, "a group that is leaving keeps its members");
         }
         run_for(sim, STEP_MS);

@@ -85,20 +85,33 @@ static int64_t bound_ms(const struct sim *sim)
     return (session_ms > rebalance_ms ? session_ms : rebalance_ms) + 10000 + more_ms;
 }
 
-/* Time in the rebalance limiter does not count, for at most two delays: one for the retried
- * request, and one for what the client has changed meanwhile. */
+int64_t liveness_deadline_ms(const struct sim *sim, int64_t began_ms, int64_t limit_ms)
+{
+    int64_t deadline_ms = began_ms + limit_ms;
+
+    /* Two gaps last until a timeout, so the group gets the whole time to settle after them:
+     *
+     * - A rejected member exits without leaving. Each client does so at most once, because none
+     *   restarts after the faults.
+     * - An excused hang ends at the member's rebalance timeout (oracle/oracle_reports.h). */
+    int64_t gap_ms = sim->rejected_ms > sim->hung_ms ? sim->rejected_ms : sim->hung_ms;
+    if (gap_ms > began_ms) {
+        began_ms = gap_ms;
+        deadline_ms = gap_ms + bound_ms(sim);
+    }
+
+    /* Time in the rebalance limiter does not count, for at most two delays: one for the retried
+     * request, and one for what the client has changed meanwhile. */
+    int64_t limited_ms = sim->limited_until_ms > began_ms ? sim->limited_until_ms - began_ms : 0;
+    if (limited_ms > 2 * LIMIT_BACKOFF_MAX_MS) {
+        limited_ms = 2 * LIMIT_BACKOFF_MAX_MS;
+    }
+    return deadline_ms + limited_ms;
+}
+
 bool liveness_is_overdue(const struct sim *sim, int64_t began_ms)
 {
-    /* A rejected member exits without leaving, so its group may wait for another timeout. Each
-     * client does so at most once, because none restarts after the faults. */
-    began_ms = sim->rejected_ms > began_ms ? sim->rejected_ms : began_ms;
-    /* An excused hang ends at the member's rebalance timeout (oracle/oracle_reports.h). */
-    began_ms = sim->hung_ms > began_ms ? sim->hung_ms : began_ms;
-    int64_t excused_ms = sim->limited_until_ms > began_ms ? sim->limited_until_ms - began_ms : 0;
-    if (excused_ms > 2 * LIMIT_BACKOFF_MAX_MS) {
-        excused_ms = 2 * LIMIT_BACKOFF_MAX_MS;
-    }
-    return sim->now_ms - began_ms - excused_ms > bound_ms(sim);
+    return sim->now_ms > liveness_deadline_ms(sim, began_ms, bound_ms(sim));
 }
 
 int64_t liveness_last_resume_ms(const struct sim *sim)

@@ -140,6 +140,10 @@ void events_close(struct events *events);
 int64_t liveness_last_resume_ms(const struct sim *sim);
 /* Returns why some group has not settled; NULL: all have. */
 const char *liveness_unmet(const struct sim *sim);
+/* When a wait for Kafka clients must end that began at [began_ms], and ordinarily takes at most
+ * [limit_ms]. Every check of such a wait calls this, because only this knows the accepted gaps. A
+ * gap moves the deadline, so call it again after time has passed. */
+int64_t liveness_deadline_ms(const struct sim *sim, int64_t began_ms, int64_t limit_ms);
 /* Whether settling, which began at [began_ms], takes too long by now. */
 bool liveness_is_overdue(const struct sim *sim, int64_t began_ms);
 /* The generations and epochs of the settled groups, saved to check that failovers keep them. */
