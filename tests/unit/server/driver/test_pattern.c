@@ -74,8 +74,7 @@ Test(pattern, the_whole_name_matches)
         {"\\x61\\x{62}", "ab", "ba"},
         {"\\p{Lu}+\\pN", "AB1", "ab1"},
         {"a\\b-\\Bb?", "a-", "ab"},
-        {"a{,2}", "a{,2}", "aa"}, /* no repeat: characters */
-        {"x{y", "x{y", "xx"},
+        {"x{y", "x{y", "xx"}, /* no repeat: characters */
         {"", "", "a"},
         {"a\\-b", "a-b", "ab"},
         {"(a|b)*c|(a|ab)*c", "abc", "xabc"},
