@@ -7,6 +7,7 @@ cmake_minimum_required(VERSION 3.25)
 project(roster VERSION 0.1.0 LANGUAGES C)
 
 option(ROSTER_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
+option(ROSTER_SANITIZE_THREADS "Build with ThreadSanitizer" OFF)
 option(ROSTER_WERROR "Treat warnings as errors" OFF)
 option(ROSTER_TESTS "Build the tests" ON)
 option(ROSTER_FUZZ "Build the libFuzzer targets (clang only)" OFF)
@@ -71,6 +72,9 @@ if(ROSTER_SANITIZE)
     # the AddressSanitizer of gcc 12 and clang 14 keeps its heap. The program then crashes at its start.
     target_link_options(roster_options INTERFACE
         $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
+elseif(ROSTER_SANITIZE_THREADS)
+    target_compile_options(roster_options INTERFACE -O1 -fsanitize=thread)
+    target_link_options(roster_options INTERFACE -fsanitize=thread)
 else()
     target_compile_definitions(roster_options INTERFACE
         $<$<NOT:$<CONFIG:Debug>>:_FORTIFY_SOURCE=2>)

@@ -64,11 +64,15 @@ add_library(server_base STATIC
     system/log/ocsf.c
     system/log/rejections.c
     system/log/warnings.c
-    system/tasks/coroutine.c
     system/tasks/fair_queue.c
     system/tasks/lazy_free.c
     system/tasks/scheduler.c
     system/tasks/stack_pool.c)
+if(ROSTER_SANITIZE_THREADS)
+    target_sources(server_base PRIVATE ${PROJECT_SOURCE_DIR}/tests/threads/coroutine.c)
+else()
+    target_sources(server_base PRIVATE system/tasks/coroutine.c)
+endif()
 target_link_libraries(server_base PUBLIC threads core raftlog)
 
 # A library of its own, so that rosterctl and its fuzzer need no node.
