@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        kind: [simulation, sanitized, model, controls, fuzz, chaos]
+        kind: [simulation, sanitized, model, fuzz, chaos]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:

@@ -142,6 +142,8 @@ def test_no_model_based_test_is_missing():
     assert tests == set(re.findall(r"\S+::\S+", collected))
 
 
-def test_the_nightly_workflow_runs_every_kind():
-    [listed] = found_in([ROOT / ".github/workflows/soak.yml"], r"kind: \[(.*)\]")
-    assert listed.split(", ") == [kind.name for kind in targets.kinds()]
+def test_each_kind_runs_every_night_or_every_week():
+    [nightly] = found_in([ROOT / ".github/workflows/soak.yml"], r"kind: \[(.*)\]")
+    weekly = found_in([ROOT / ".github/workflows/weekly.yml"], r"tests/soak/run .* (\w+)")
+    scheduled = [*nightly.split(", "), *weekly]
+    assert sorted(scheduled) == sorted(kind.name for kind in targets.kinds())

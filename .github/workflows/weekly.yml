@@ -1,0 +1,64 @@
+# Tests that can fail without a fault of Roster. They only report: a failure becomes a warning and a
+# line in the run's summary. See "Weekly reports" in docs/internals/contributing.md.
+name: weekly
+on:
+  schedule:
+    - cron: '17 4 * * 1'
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  report:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: controls
+            command: tests/soak/run --minutes 120 controls
+          - name: newest-clients
+            command: tests/compatibility/clients/try-newest
+          - name: threads
+            command: tests/threads/run
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      image: rust:bookworm # Debian 12; the Kafka clients need a current Rust, Go and Node.js
+      options: --init --privileged # tests create namespaces and mounts, and leave orphans to reap
+    steps:
+      - name: Install git, so that the checkout is a clone
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends git ca-certificates
+          git config --system --add safe.directory '*'
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26"
+          cache: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: deploy/need default-jdk-headless maven python3-venv
+      - id: test
+        run: ${{ matrix.command }}
+        continue-on-error: true
+      - name: Report
+        env:
+          NAME: ${{ matrix.name }}
+          OUTCOME: ${{ steps.test.outcome }}
+        run: |
+          echo "$NAME: $OUTCOME" >>"$GITHUB_STEP_SUMMARY"
+          [ "$OUTCOME" = success ] || echo "::warning::$NAME has failed. Read its log."
+      - uses: actions/upload-artifact@v4
+        with:
+          name: weekly-${{ matrix.name }}
+          path: |
+            .build/soak
+            .build/logs
+            .build/threads/reports
+            .cache/clients/controls
+          include-hidden-files: true
+          if-no-files-found: ignore
