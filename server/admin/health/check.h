@@ -167,6 +167,7 @@ struct check {
     /* From check_retention_track(): offsets below the log's start that raise no finding. */
     bool has_small_gaps;
     bool has_gaps_in_left_topics;
+    bool has_pending_gaps; /* a pending transaction may have a later offset */
     /* From there too: an owner is advancing through records that Kafka has deleted. */
     bool reads_deleted_records;
 

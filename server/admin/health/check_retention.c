@@ -112,6 +112,7 @@ void check_retention_track(struct check *check, const struct sample *sample)
     /* Kafka may have a later offset, from a transaction whose outcome is not yet known here. Kafka
      * Streams deletes the records of its repartition topics as soon as it has committed them. */
     if (!was_open && offset_row_authority(sample->row) == AUTHORITY_PENDING) {
+        check->has_pending_gaps = true;
         return;
     }
     if (has_left_topic(check, topic)) {
@@ -191,14 +192,12 @@ static void report_gaps(struct check *check, bool wants_open)
 }
 
 /* The advice of these findings starts a consumer, which would then skip the records that remain. */
-static void warn_of_unreported_gaps(struct check *check)
+static void warn_of_unreported_gaps(struct check *check, const char *warning)
 {
     static const enum finding_code codes[] = {FINDING_STALLED, FINDING_NO_MEMBERS,
                                               FINDING_NO_SUBSCRIBER};
     for (size_t i = 0; i < sizeof codes / sizeof *codes; i++) {
-        finding_append_detail(&check->findings[codes[i]],
-                              "offsets are below the log's start, so before you start a member, "
-                              "use `rosterctl group seek` with --to earliest --if-below-start");
+        finding_append_detail(&check->findings[codes[i]], "%s", warning);
     }
 }
 
@@ -230,7 +229,15 @@ void check_retention(struct check *check)
     }
 
     /* A topic seems left also if the only consumer that reads it has stopped. */
-    if (check->has_gaps_in_left_topics || (check->has_small_gaps && !has_open_gaps)) {
-        warn_of_unreported_gaps(check);
+    bool needs_seek = check->has_gaps_in_left_topics || (check->has_small_gaps && !has_open_gaps);
+    if (check->has_pending_gaps) {
+        /* A seek would override the transaction, whose records would then be processed twice. */
+        warn_of_unreported_gaps(check,
+                                "offsets may be below the log's start, so before you start a "
+                                "member, let the pending transaction end and check again");
+    } else if (needs_seek) {
+        warn_of_unreported_gaps(check,
+                                "offsets are below the log's start, so before you start a member, "
+                                "use `rosterctl group seek` with --to earliest --if-below-start");
     }
 }

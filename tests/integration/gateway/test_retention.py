@@ -149,6 +149,8 @@ class Gaps(Retention):
         self.assertEqual(self.client().transact({0: 600}), 0)
         self.delete_records([600])
         self.assertNotIn(CODE, self.findings())
+        wait_until(lambda: "pending transaction" in str(self.findings()), 20, "advises a start")
+        self.assertNotIn("--if-below-start", str(self.findings()), "that would undo the commit")
         self.kafka.end(self.group, commits=False)
         self.wait_found("up to 500 records")
 
