@@ -291,13 +291,14 @@ static void begin_move(struct sim *sim)
     /* Only an imported group moves out. The heartbeats of another would wait for its import. */
     struct offset_sync_request import = {.group_id = GROUP, .takes = true};
     call_as_gateway(sim, REQUEST_OFFSET_SYNC_COPY, &import);
+    int64_t began_ms = sim->now_ms;
     call_as_gateway(sim, REQUEST_OFFSET_SYNC_ROUTE, &route);
     run_for(sim, rng_below(&sim->rng, sim->options.session_ms / 2));
     maybe_fail_over(sim);
-    int64_t began_ms = sim->now_ms;
+    int64_t limit_ms = sim->now_ms - began_ms + MOVE_MS;
     bool waits = rng_per_mille(&sim->rng, 500);
     while (waits && group_of(sim) != NULL && group_of(sim)->members_count > 0) {
-        if (sim->now_ms > liveness_deadline_ms(sim, began_ms, MOVE_MS)) {
+        if (sim->now_ms > liveness_deadline_ms(sim, began_ms, limit_ms)) {
             sim_fail(sim, "a group that is leaving keeps its members");
         }
         run_for(sim, STEP_MS);

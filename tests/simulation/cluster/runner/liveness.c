@@ -72,24 +72,28 @@ static bool has_backoff(const struct sim *sim)
     return false;
 }
 
-static int64_t bound_ms(const struct sim *sim)
+/* The time to remove a member that does not respond, and to rebalance without it. */
+static int64_t removal_ms(const struct sim *sim)
 {
     int64_t session_ms = sim->options.session_ms;
     int64_t rebalance_ms = sim->options.rebalance_ms;
+    return (session_ms > rebalance_ms ? session_ms : rebalance_ms) + 10000;
+}
+
+static int64_t bound_ms(const struct sim *sim)
+{
     int64_t more_ms = sim->options.subscribers > 0 ? PATTERNS_MS : 0;
     more_ms += sim->options.has_shards ? SHARDS_MS : 0;
     if (has_backoff(sim)) {
         /* After the last back-off, the group is balanced again when the strikes have expired. */
         more_ms += sim->options.limits.backoff_max_ms + LIMIT_CRASH_RESET_MS;
     }
-    return (session_ms > rebalance_ms ? session_ms : rebalance_ms) + 10000 + more_ms;
+    return removal_ms(sim) + more_ms;
 }
 
 int64_t liveness_deadline_ms(const struct sim *sim, int64_t began_ms, int64_t limit_ms)
 {
-    int64_t deadline_ms = began_ms + limit_ms;
-
-    /* Two gaps last until a timeout, so the group gets the whole time to settle after them:
+    /* Two gaps last until a timeout, so the wait begins again with them:
      *
      * - A rejected member exits without leaving. Each client does so at most once, because none
      *   restarts after the faults.
@@ -97,7 +101,7 @@ int64_t liveness_deadline_ms(const struct sim *sim, int64_t began_ms, int64_t li
     int64_t gap_ms = sim->rejected_ms > sim->hung_ms ? sim->rejected_ms : sim->hung_ms;
     if (gap_ms > began_ms) {
         began_ms = gap_ms;
-        deadline_ms = gap_ms + bound_ms(sim);
+        limit_ms = limit_ms > removal_ms(sim) ? limit_ms : removal_ms(sim);
     }
 
     /* Time in the rebalance limiter does not count, for at most two delays: one for the retried
@@ -106,7 +110,7 @@ int64_t liveness_deadline_ms(const struct sim *sim, int64_t began_ms, int64_t li
     if (limited_ms > 2 * LIMIT_BACKOFF_MAX_MS) {
         limited_ms = 2 * LIMIT_BACKOFF_MAX_MS;
     }
-    return deadline_ms + limited_ms;
+    return began_ms + limit_ms + limited_ms;
 }
 
 bool liveness_is_overdue(const struct sim *sim, int64_t began_ms)
