@@ -45,6 +45,7 @@ jobs:
       - id: test
         run: ${{ matrix.command }}
         continue-on-error: true
+        timeout-minutes: 330
       - name: Report
         env:
           NAME: ${{ matrix.name }}
@@ -60,5 +61,6 @@ jobs:
             .build/logs
             .build/threads/reports
             .cache/clients/controls
+            .cache/clients/last-run
           include-hidden-files: true
           if-no-files-found: ignore
