@@ -327,18 +327,22 @@ static void check_settled(struct check *check, uint64_t members_sum)
 
 void check_mixed_subscriptions(struct check *check)
 {
+    /* Roster's own assignors follow each subscription, so an unread shard has another cause. */
+    if (!check_has_mixed_classic_members(check)) {
+        return;
+    }
+
     /* Some frameworks make one consumer for each topic, which is harmless while all are read. */
-    struct finding *mixed = &check->findings[FINDING_MIXED_SUBSCRIPTIONS];
     bool has_unread_shards =
         check->has_unsubscribed_owner || check->findings[FINDING_UNOWNED].count > 0;
-    if (mixed->members_count <= 1 || !has_unread_shards) {
+    if (!has_unread_shards) {
         return;
     }
 
     /* The subscriptions also differ during a deploy. */
     int64_t since_ms = check->track->members_ms;
     if (check_lasts(check, FINDING_MIXED_SUBSCRIPTIONS, since_ms, settle_ms(check))) {
-        mixed->count = 1;
+        check->findings[FINDING_MIXED_SUBSCRIPTIONS].count = 1;
     }
 }
 

@@ -345,6 +345,23 @@ class Consumers(Case):
         join("billing-west")
         self.assertEqual(self.until("idle_members", step=heartbeats)["count"], 1)
 
+    def test_a_limit_on_shards_is_not_blamed_on_different_subscriptions(self):
+        def heartbeats():
+            for member in members:
+                member.send_heartbeat()
+
+        self.watch(120, shards=2)
+        self.cluster.create_topic("mail", 1)
+        self.configure(max_shards=1)
+        members = []
+        for topic in "jobs", "mail", "mail", "mail":
+            members.append(consumers.Member(self.cluster, "g", topic, [topic]))
+            self.addCleanup(members[-1].close)
+
+        # idle_members shows that the members have settled.
+        found = self.until("unowned", "idle_members", step=heartbeats)
+        self.assertIn("max-shards", str(found))
+
     def subscriber(self, *topics):
         protocols = [("range", groups.subscription(topics))]
         member = self.member(self.cluster, "g", "m", session_ms=600_000, protocols=protocols)
