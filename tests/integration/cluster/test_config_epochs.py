@@ -125,7 +125,7 @@ class ConfigEpochs(base.ClusterTest):
         )
         with self.assertRaises(urllib.error.HTTPError) as probe:
             membership.OPENER.open(f"http://127.0.0.1:{cluster.admin_ports[5]}/readyz")
-        self.assertIn(b"does not belong", probe.exception.read())
+        self.assertRegex(probe.exception.read(), b"does not belong.*cluster replace")
         self.assert_rejected("does not belong", "transfer", 5)
         self.lose(4)
         self.commit()
