@@ -56,8 +56,9 @@ bool probes_is_ready(const struct server *server, char text[PROBES_TEXT_BYTES])
     if (raftlog_awaits_initial_snapshot(driver->log)) {
         why_not = "this node has no data yet; if no other node has, run rosterctl backup restore";
     } else if (!stats.is_member) {
-        why_not = "this node does not belong to the cluster; use rosterctl cluster replace if it "
-                  "is to take a member's place, or else rosterctl cluster add";
+        why_not =
+            "this node does not belong to the cluster; use rosterctl cluster replace if it "
+            "is to take a member's place, or else rosterctl cluster add";
     } else if (stats.rejoining) {
         why_not = "this node has lost its data and is catching up";
     } else if (driver->leader_id == 0) {
