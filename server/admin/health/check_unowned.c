@@ -71,7 +71,7 @@ void check_unowned(struct check *check)
         finding->remedy = REMEDY_AFTER_REBALANCE;
     } else if (check_has_mixed_classic_members(check)) {
         finding_append_detail(finding, "the members subscribe to different topics");
-        finding->remedy = REMEDY_SUBSCRIPTION_IGNORED;
+        finding->remedy = REMEDY_MIXED_SUBSCRIPTIONS;
     } else if (group->consumer == NULL) {
         finding->remedy = REMEDY_LEFT_OUT;
     } else {

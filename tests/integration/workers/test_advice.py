@@ -333,7 +333,7 @@ class Stalls(Case):
         found = self.until_finding("unowned", lambda f: f["shards"] == ["mail/0"], lambda: None)
         self.assertIn("subscribe to different topics", found["message"])
         self.assertIn("one group.id per subscription", found["advice"])
-        self.assertIn("metadata.max.age.ms", str(found), "the topic may just have grown")
+        self.assertIn("metadata.max.age.ms", found["advice"], "the topic may just have grown")
 
     def test_different_subscriptions_are_mentioned(self):
         self.watch(shards=2)
