@@ -392,10 +392,14 @@ static enum ctl_status diagnose(struct ctl *ctl, enum scope scope, const char *n
     json_decref(diagnosis.groups);
     json_decref(diagnosis.view);
 
-    if (status != CTL_OK || strcmp(verdict, "healthy") == 0) {
+    /* A fault that was found counts, also if the leader was lost before the groups were checked. */
+    if (strcmp(verdict, "unhealthy") == 0) {
+        return CTL_REJECTED;
+    }
+    if (status != CTL_OK) {
         return status;
     }
-    return strcmp(verdict, "unknown") == 0 ? CTL_HEALTH_UNKNOWN : CTL_REJECTED;
+    return strcmp(verdict, "unknown") == 0 ? CTL_HEALTH_UNKNOWN : CTL_OK;
 }
 
 enum ctl_status doctor_run(struct ctl *ctl, int argc, char **argv)

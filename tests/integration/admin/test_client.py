@@ -55,6 +55,34 @@ class Responder(http.server.BaseHTTPRequestHandler):
         pass
 
 
+class LosesItsLeader(Responder):
+    """Reports the server's findings about the cluster, and has no leader for any other request."""
+
+    def do_GET(self):
+        status, body = 503, b'{"message": "nobody leads"}'
+        if self.path == "/v1/cluster":
+            status, body = 200, json.dumps({"findings": self.server.findings}).encode()
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+
+class Doctor(unittest.TestCase):
+    def test_the_leader_is_lost_before_the_groups_are_checked(self):
+        node_down = {"scope": "node", "name": "2", "code": "node_down", "severity": "error"}
+        for findings, health, status in (
+            ([node_down], "unhealthy", REJECTED),
+            ([], "unknown", UNREACHABLE),
+        ):
+            with Port(None, LosesItsLeader) as port:
+                port.findings = findings
+                done = rosterctl("-b", port.address, "--timeout", "3s", "doctor", "-o", "json")
+                port.shutdown()
+            report = json.loads(done.stdout)
+            self.assertEqual((report["health"], done.returncode), (health, status), done)
+
+
 class Lost(unittest.TestCase):
     """A change is sent once. If its outcome is unknown, rosterctl says so."""
 

@@ -144,7 +144,8 @@ class Day(testbed.Testbed):
         done = self.shell(f"rosterctl doctor {group} -o json", check=False)
         assert done.stdout, done.stderr
         report = json.loads(done.stdout)
-        assert report["health"] == {0: "healthy", 1: "unhealthy"}.get(done.returncode, "unknown")
+        health = {0: "healthy", 1: "unhealthy"}.get(done.returncode, "unknown")
+        assert report["health"] == health, done
         return report
 
     def verdict(self, health, group=""):
