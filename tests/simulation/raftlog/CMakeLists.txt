@@ -23,6 +23,9 @@ foreach(seed 132 146)
 endforeach()
 # The same on links with a bandwidth, on which messages queue and are held back.
 add_test(NAME raftlog.sim.slow COMMAND raftlog_sim 1 60 20 3 faults=bb one=1 chunk=4 link=2000)
+# The leader compacts its log more often than it sends heartbeats, until the faults end.
+add_test(NAME raftlog.sim.slow.1107131780
+    COMMAND raftlog_sim 1107131780 1107131780 20 3 faults=bb one=1 chunk=4 link=2000)
 add_test(NAME raftlog.sim.paced COMMAND raftlog_sim 1 30 30 3 faults=7ff one=1 pace=2)
 # The only follower that is up has an entry of a higher term where the leader's snapshot ends.
 add_test(NAME raftlog.sim.paced.1453309823

@@ -16,6 +16,7 @@
 #include "raftlog/guard/guard.h"
 
 enum { SIM_NODES_MAX = 5, SIM_MS = 1000, SIM_SECOND = 1000 * SIM_MS }; /* time is in microseconds */
+enum { SIM_HEARTBEAT_MS = 100 };
 
 enum sim_fault {
     SIM_CRASH = 1,

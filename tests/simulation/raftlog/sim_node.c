@@ -124,7 +124,7 @@ void sim_launch(struct sim_node *node)
     node->is_querying = false;
     ensure(raft_init(&node->raft, &node->io, &node->fsm, node->id, node->address) == 0);
     raft_set_election_timeout(&node->raft, 1000);
-    raft_set_heartbeat_timeout(&node->raft, 100);
+    raft_set_heartbeat_timeout(&node->raft, SIM_HEARTBEAT_MS);
     raft_set_install_snapshot_timeout(&node->raft, 2000);
     raft_set_snapshot_threshold(&node->raft, sim.threshold);
     raft_set_snapshot_trailing(&node->raft, sim.trailing);
