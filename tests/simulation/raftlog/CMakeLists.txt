@@ -31,6 +31,8 @@ add_test(NAME raftlog.sim.paced COMMAND raftlog_sim 1 30 30 3 faults=7ff one=1 p
 add_test(NAME raftlog.sim.paced.1453309823
     COMMAND raftlog_sim 1453309823 1453309823 30 3 faults=7ff one=1 pace=2 rules=3ffff)
 add_test(NAME raftlog.sim.five COMMAND raftlog_sim 1 20 30 5 faults=7ff one=1 hostile=2)
+# Two nodes stay away, and a third has lost a truncation just before the faults end.
+add_test(NAME raftlog.sim.five.27293 COMMAND raftlog_sim 27293 27293 30 5 faults=7ff one=1 hostile=2)
 
 add_executable(raftlog_figure8 figure8.c)
 target_link_libraries(raftlog_figure8 PRIVATE raftlog raft_library)

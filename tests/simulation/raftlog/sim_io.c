@@ -218,6 +218,10 @@ static int io_truncate(struct raft_io *io, raft_index index)
     }
     bool is_lost =
         !sim.is_healed && (sim.setting.faults & SIM_TRUNCATE_LOST) != 0 && sim_chance(100000);
+    if (is_lost) {
+        uint64_t wait = (uint64_t)GUARD_TRUNCATE_TICKS_MAX * SIM_HEARTBEAT_MS * SIM_MS;
+        sim.truncation_lost_until = sim_now + wait;
+    }
     sim_disk_begin(node,
                    (struct sim_operation){
                        .kind = SIM_TRUNCATE, .index = index, .status = is_lost ? RAFT_IOERR : 0});

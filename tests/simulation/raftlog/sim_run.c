@@ -151,7 +151,9 @@ static bool is_over(void)
     if (!sim.is_healed) {
         return false;
     }
-    if (sim.run_seed_acked_at == 0 && sim_now > sim.healed_at + PROGRESS_WITHIN_S * SIM_SECOND) {
+    /* A node whose truncation was lost writes nothing until the guard stops it: G6 (fail-stop). */
+    uint64_t faults_end = max(sim.healed_at, sim.truncation_lost_until);
+    if (sim.run_seed_acked_at == 0 && sim_now > faults_end + PROGRESS_WITHIN_S * SIM_SECOND) {
         sim_violation(SIM_LIVENESS, sim_leader(), "nothing committed for 10 s after healing", 0, 0);
     }
     if (sim.run_seed_acked_at != 0 && sim_has_converged()) {
