@@ -10,6 +10,22 @@
 
 _Static_assert((int)ATTEMPT_MS <= (int)TIME_LIMIT_GRACE_MS, "a late write gets this long");
 
+/* Follows the redirects of the node client->at, which end at the leader. */
+static enum attempt_outcome probe_leader(struct client *client, int64_t max_ms)
+{
+    const struct client_request probe = {.method = "GET", .path = "/v1/cluster"};
+    char earlier_error[ATTEMPT_MESSAGE_BYTES];
+    memcpy(earlier_error, client->message, sizeof earlier_error);
+    enum attempt_outcome outcome =
+        attempt_run(client, &probe, client->nodes.urls[client->at], max_ms);
+    /* A success clears the message. But the write may get no further response before the deadline,
+     * and the earlier error response is then the reason to report. */
+    if (outcome == ATTEMPT_DONE && client->has_response) {
+        memcpy(client->message, earlier_error, sizeof client->message);
+    }
+    return outcome;
+}
+
 /* Finds the leader and sends the write there, with all the remaining time as its timeout. A write
  * sent just before the deadline gets extra time, since its outcome would be unknown. */
 static enum attempt_outcome try_change(struct client *client,
@@ -17,10 +33,8 @@ static enum attempt_outcome try_change(struct client *client,
                                        int64_t max_ms,
                                        int64_t until_ms)
 {
-    const struct client_request probe = {.method = "GET", .path = "/v1/cluster"};
     char leader[NODES_URL_BYTES];
-    enum attempt_outcome outcome =
-        attempt_run(client, &probe, client->nodes.urls[client->at], max_ms);
+    enum attempt_outcome outcome = probe_leader(client, max_ms);
     if (outcome != ATTEMPT_DONE) {
         return outcome;
     }

@@ -68,6 +68,16 @@ class LosesItsLeader(Responder):
         self.wfile.write(body)
 
 
+class StopsAfterAProbe(Responder):
+    """Stops listening between the probe and the second attempt of a change."""
+
+    def do_GET(self):
+        if "POST" in self.server.requested:
+            self.server.shutdown()
+            self.server.socket.close()
+        self.respond()
+
+
 class Doctor(unittest.TestCase):
     def test_the_leader_is_lost_before_the_groups_are_checked(self):
         node_down = {"scope": "node", "name": "2", "code": "node_down", "severity": "error"}
@@ -124,6 +134,13 @@ class Lost(unittest.TestCase):
         self.assertEqual(done.returncode, UNREACHABLE, done)
         self.assertIn("timed out after 3s: nobody leads", done.stderr)
         self.assertGreater(port.requested.count("DELETE"), 1)
+
+    def test_a_timeout_names_the_rejection_although_a_later_probe_succeeded(self):
+        with Port((503, b'{"message": "nobody leads"}'), StopsAfterAProbe) as port:
+            done = rosterctl("-b", port.address, "--timeout", "3s", "topic", "create", "t")
+            port.shutdown()
+        self.assertEqual(done.returncode, UNREACHABLE, done)
+        self.assertIn("timed out after 3s: nobody leads", done.stderr)
 
     def test_output_that_cannot_be_written(self):
         with Port((201, b'{"partition_count": 1}')) as port, open("/dev/full", "wb") as full:
