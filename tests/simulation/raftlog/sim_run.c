@@ -118,6 +118,14 @@ static void limit_snapshot_rate(void)
     sim.client_gap = max(sim.client_gap, client_gap_min);
 }
 
+/* By when a healed cluster must have committed. A node whose truncation was lost writes nothing
+ * until the guard stops it (G6, fail-stop), so that fault can last beyond the healing. */
+static uint64_t progress_deadline(void)
+{
+    uint64_t faults_end = max(sim.healed_at, sim.truncation_lost_until);
+    return faults_end + PROGRESS_WITHIN_S * SIM_SECOND;
+}
+
 /* From here on the cluster has to work. In half of the runs a minority stays away for a while. */
 static void heal(void)
 {
@@ -140,7 +148,8 @@ static void heal(void)
             node->epoch++; /* cancels a restart that is already due */
         }
         if (!node->is_up) {
-            sim_at(sim_now + (i < away ? 11 * SIM_SECOND : 0), SIM_EVENT_RESTART, node, NULL, 0);
+            uint64_t restart_at = i < away ? progress_deadline() + SIM_SECOND : sim_now;
+            sim_at(restart_at, SIM_EVENT_RESTART, node, NULL, 0);
         }
     }
 }
@@ -151,9 +160,7 @@ static bool is_over(void)
     if (!sim.is_healed) {
         return false;
     }
-    /* A node whose truncation was lost writes nothing until the guard stops it: G6 (fail-stop). */
-    uint64_t faults_end = max(sim.healed_at, sim.truncation_lost_until);
-    if (sim.run_seed_acked_at == 0 && sim_now > faults_end + PROGRESS_WITHIN_S * SIM_SECOND) {
+    if (sim.run_seed_acked_at == 0 && sim_now > progress_deadline()) {
         sim_violation(SIM_LIVENESS, sim_leader(), "nothing committed for 10 s after healing", 0, 0);
     }
     if (sim.run_seed_acked_at != 0 && sim_has_converged()) {

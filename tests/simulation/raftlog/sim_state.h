@@ -154,7 +154,7 @@ struct sim {
     unsigned threshold, trailing;
     uint64_t crash_mean, partition_mean, client_gap;
     uint64_t next_value, run_seed_value, run_seed_acked_at, healed_at;
-    uint64_t truncation_lost_until; /* about when the guard notices the last lost truncation */
+    uint64_t truncation_lost_until; /* when the guard would notice it, were nothing else slow */
     enum sim_result status;
     struct sim_node *running; /* whose code runs */
 };
