@@ -9,6 +9,7 @@
 #include "server/core/group/consumer/member/long_poll.h"
 #include "server/core/group/consumer/target/consumer_compute.h"
 #include "server/core/group/consumer/target/job.h"
+#include "server/core/group/consumer/target/target.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/response.h"
@@ -37,6 +38,7 @@ void consumer_runtime_count_epoch(struct coordinator *c,
     int32_t epoch = runtime->slot->committed->generation;
     if (epoch != runtime->consumer->counted_epoch) {
         c->counters.consumer_rebalances[cause]++;
+        target_on_epoch_bumped(c, runtime, cause);
     }
     runtime->consumer->counted_epoch = epoch;
 }

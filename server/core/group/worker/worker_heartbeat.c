@@ -6,6 +6,7 @@
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/consumer/subscription/deleted_topic.h"
+#include "server/core/group/consumer/target/target.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/worker/departed.h"
 #include "server/core/group/worker/shard_id.h"
@@ -282,10 +283,15 @@ static bool propose_changes(struct worker_heartbeat *hb)
     return true;
 }
 
-/* The first response should have shards, so it waits for a target that includes the worker. */
+/* The first response should have shards, so it waits for a target that includes the worker, if that
+ * comes soon. If it waited longer, a launcher that awaits each batch of workers would start one
+ * batch per target, and each target takes shards from nearly all members. */
 static bool awaits_target(const struct worker_heartbeat *hb)
 {
     if (hb->group->consumer->assignment_epoch >= hb->req->join.epoch) {
+        return false;
+    }
+    if (target_earliest_ms(hb->c, hb->runtime) > hb->c->now_ms + TARGET_SOON_MS) {
         return false;
     }
     return !hb->req->heartbeat.skips_long_poll && hb->c->now_ms < worker_poll_deadline_ms(hb);

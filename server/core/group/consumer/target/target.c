@@ -58,6 +58,31 @@ static int64_t interval_ms(const struct coordinator *c, const struct group *grou
     return min(cost_ms, configured_ms);
 }
 
+int64_t target_earliest_ms(const struct coordinator *c, const struct group_runtime *runtime)
+{
+    const struct consumer_runtime *cg = runtime->consumer;
+    if (cg->target_ms == INT64_MIN) {
+        return c->now_ms;
+    }
+    int64_t wait_ms = interval_ms(c, runtime->slot->committed);
+    if (!cg->has_only_joins || wait_ms <= TARGET_SOON_MS) {
+        return cg->target_ms + wait_ms;
+    }
+    /* Each target takes shards from nearly all members, so a large group lets joins accumulate. */
+    return min(cg->joined_ms + wait_ms, cg->target_ms + c->limits.consumer_assignment_interval_ms);
+}
+
+void target_on_epoch_bumped(struct coordinator *c,
+                            struct group_runtime *runtime,
+                            enum rebalance_cause cause)
+{
+    if (cause == CAUSE_JOIN) {
+        runtime->consumer->joined_ms = c->now_ms;
+    } else {
+        runtime->consumer->has_only_joins = false;
+    }
+}
+
 enum purpose { FOR_TARGET, FOR_TRIAL };
 
 /* Continues the scan of the subscriptions, and creates the job once that is complete. */
@@ -147,10 +172,7 @@ void target_start_if_due(struct coordinator *c, struct group_runtime *runtime)
     if (cg->target_job != 0 || has_unresolved(group)) {
         return;
     }
-    int64_t due_ms = c->now_ms;
-    if (cg->target_ms != INT64_MIN) {
-        due_ms = cg->target_ms + interval_ms(c, group);
-    }
+    int64_t due_ms = target_earliest_ms(c, runtime);
     if (due_ms > c->now_ms) {
         deadline_set(&c->deadlines, &cg->target_due, due_ms);
         return;
@@ -232,6 +254,8 @@ static void on_applied(struct coordinator *c,
     }
 
     cg->target_ms = c->now_ms;
+    cg->joined_ms = c->now_ms;
+    cg->has_only_joins = true;
     placement_on_target_applied(c, runtime);
     c->counters.targets++;
     effects_log(&c->effects, EFFECT_INFO,
@@ -293,6 +317,7 @@ void target_propose(struct coordinator *c, struct group_runtime *runtime)
         /* Members keep their assignments. Retry after a backoff. */
         drop(cg);
         cg->target_ms = c->now_ms + LIMIT_FULL_RETRY_MS;
+        cg->has_only_joins = false;
         wait_wake_all(c, runtime);
     } else {
         propose(c, runtime);

@@ -8,6 +8,14 @@
 
 #include "server/core/group/runtime/runtime.h"
 
+/* A worker's join waits this long at most for the interval between two targets to end. */
+enum { TARGET_SOON_MS = 100 };
+
+void target_on_epoch_bumped(struct coordinator *c,
+                            struct group_runtime *runtime,
+                            enum rebalance_cause cause);
+/* The time from which the next target may be computed. It may have passed. */
+int64_t target_earliest_ms(const struct coordinator *c, const struct group_runtime *runtime);
 /* Starts computing a target if one is due. */
 void target_start_if_due(struct coordinator *c, struct group_runtime *runtime);
 /* Starts a trial if one is due (balance.h): a target that is computed but not written. */
