@@ -2,7 +2,9 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "rpc/base/minmax.h"
 #include "server/auth/limits.h"
 #include "server/system/libcurl.h"
 
@@ -91,11 +93,19 @@ static void report_redirect(struct download *download, CURL *easy)
     const char *location = NULL;
     libcurl.getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
     libcurl.getinfo(easy, CURLINFO_REDIRECT_URL, &location);
-    if (location != NULL) {
-        snprintf(download->why, sizeof download->why,
-                 "HTTP %ld redirects to %.200s; redirects are not followed, so set the final URL",
-                 status, location);
+    const char *slashes = location == NULL ? NULL : strstr(location, "://");
+    if (slashes == NULL) {
+        return;
     }
+
+    /* The location may repeat the configured URL's password and query, which are secrets. */
+    const char *authority = slashes + strlen("://");
+    const char *at_sign = memrchr(authority, '@', strcspn(authority, "/?#"));
+    const char *host = at_sign == NULL ? authority : at_sign + 1;
+    snprintf(download->why, sizeof download->why,
+             "HTTP %ld redirects to %.*s%.*s; redirects are not followed, so set the final URL",
+             status, (int)(authority - location), location, min((int)strcspn(host, "?#"), 200),
+             host);
 }
 
 static bool read_http(struct download *download)

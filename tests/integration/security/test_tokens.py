@@ -162,7 +162,7 @@ class Tokens(sasl.SaslTest):
                     self.send_error(403)
                     return
                 if self.path.endswith("/old"):
-                    self.wfile.write(b"HTTP/1.0 301 Moved\r\nLocation: /keys\r\n\r\n")
+                    self.wfile.write(b"HTTP/1.0 301 Moved\r\nLocation: /keys?key=s3\r\n\r\n")
                     return
                 if not admits(self.headers["Authorization"]):
                     self.send_error(401)
@@ -203,11 +203,11 @@ class Tokens(sasl.SaslTest):
         self.assertEqual(self.tries(old), FAILED)
         self.assertEqual(self.tries(self.rsa.token("alice")), FAILED)
 
-    def test_a_redirect_is_reported_as_one(self):
+    def test_a_redirect_is_reported_as_one_without_the_secrets_of_the_url(self):
         authority = Authority(self.folder)
         url = self.provider(authority.node())
         settings = {
-            "sasl.oauthbearer.jwks.endpoint.url": url + "/old",
+            "sasl.oauthbearer.jwks.endpoint.url": url.replace("://", "://me:s3@") + "/old",
             "sasl.oauthbearer.jwks.ca.file": authority.ca,
         }
         self.serve(self.rsa, **settings)
