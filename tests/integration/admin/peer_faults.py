@@ -15,9 +15,10 @@ class PeerFaults:
 
     def __init__(self, test, cluster):
         self.blocked, self.connections = set(), []
+        self.relays = {}  # by (source, target)
         for source, target in itertools.permutations(cluster.ids, 2):
             port = cluster.peer_ports[target]
-            relay = tap.Tap(0, port, self._filter(source, target))
+            relay = self.relays[source, target] = tap.Tap(0, port, self._filter(source, target))
             test.addCleanup(relay.close)
             relayed = f"@127.0.0.1:{relay.listener.getsockname()[1]}"
             config = cluster.config(source)

@@ -6,6 +6,7 @@ import socket
 import ssl
 import struct
 import threading
+import time
 
 OPENING, KNOCK = 40, 32
 OFFER = 7  # of an opening
@@ -27,6 +28,7 @@ class Tap:
         self.port, self.target, self.tamper = port, target, tamper
         self.captured = []
         self.flips = False  # the last bit of all that passes
+        self.bytes_per_s = None  # of each connection
         self.listener = socket.create_server(("127.0.0.1", port))
         self.thread = threading.Thread(target=self.accept, daemon=True)
         self.thread.start()
@@ -60,6 +62,8 @@ class Tap:
                         data = end.recv(65536)
                         if not data:
                             return
+                        if self.bytes_per_s:
+                            time.sleep(len(data) / self.bytes_per_s)
                         captured[ends.index(end)].extend(data)
                         ends[1 - ends.index(end)].sendall(
                             data[:-1] + bytes([data[-1] ^ self.flips])
