@@ -1787,7 +1787,7 @@ ROUTES = (
         ("GET", path, "", "", None)
         for path in ("/livez", "/startedz", "/readyz", "/node", "/openapi.json", "/v1/cluster")
     ),
-    *(("GET", path, "", "", None) for path in ("/", "/web/{file}")),
+    *(("GET", path, "", "", None) for path in ("/", "/web/{file}", "/logout")),
     ("GET", "/metrics", "", "", None),
     ("GET", "/node/gateway/check", "", "", None),
     *(("GET", path, "", "", None) for path in ("/node/log", "/node/backup", "/v1/backup")),
