@@ -158,7 +158,10 @@ resources:
 spread:
   machines: DoNotSchedule
   zones: ScheduleAnyway
-# The pod's label or annotation that becomes broker.rack. Kubernetes sets this one from 1.35 on.
+# The pod's label or annotation that becomes broker.rack. Kubernetes sets this one from 1.35 on, and
+# 1.34 does with the API server's feature gate PodTopologyLabelsAdmission. Otherwise, or if the racks
+# are not zone names, have a mutating webhook on pods/binding copy the machine's label to an
+# annotation, and use metadata.annotations['NAME']. That way is untested.
 rackFieldPath: metadata.labels['topology.kubernetes.io/zone']
 nodeSelector: {}
 tolerations: []

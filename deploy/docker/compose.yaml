@@ -1,4 +1,4 @@
-# Three nodes and two workers, for trying Roster (docs/operations/containers.md):
+# Three nodes and two workers, for trying Roster (docs/operations/install.md):
 #
 #   docker compose -f deploy/docker/compose.yaml up --build --wait
 #

@@ -1,4 +1,4 @@
-# The image of workers.yaml: an application, and rosterctl (docs/guides/kubernetes.md).
+# The image of workers.yaml: an application, and rosterctl (docs/operations/kubernetes.md).
 ARG REGISTRY=localhost
 FROM $REGISTRY/roster:0.2.0 AS roster
 

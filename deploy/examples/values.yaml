@@ -1,5 +1,5 @@
 # The chart's values for workers.yaml and consumers.yaml in the namespace `default`
-# (docs/guides/kubernetes.md).
+# (docs/operations/kubernetes.md).
 security:
   caNamespaces: [default]
 

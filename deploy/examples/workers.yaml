@@ -1,4 +1,4 @@
-# Workers whose shards move once in a rolling deploy (docs/guides/kubernetes.md).
+# Workers whose shards move once in a rolling deploy (docs/operations/kubernetes.md).
 # values.yaml has their topic, rebalance delay and ACLs.
 apiVersion: v1
 kind: ServiceAccount

@@ -7,7 +7,7 @@ rule_files:
   - alerts.yml
 scrape_configs:
   - job_name: roster
-    # For a secured cluster, with the token of a user who has the role monitor (docs/operations/security/http.md).
+    # For a secured cluster, with the token of a user who has the role monitor (docs/operations/security.md).
     # A password works too, with basic_auth.
     #scheme: https
     #tls_config: {ca_file: ca.pem}

@@ -10,7 +10,7 @@ STOP_S = 15
 
 
 class Rolling(Fault):
-    """Restarts one node after the other, each when the one before is back (upgrading.md). A
+    """Restarts one node after the other, each when the one before is back (nodes.md). A
     node is not back while it is cut off."""
 
     name = "rolling-restart"

@@ -1,4 +1,4 @@
-/* Roles: predefined sets of ACLs (operations/security/acls.md). A role is not stored. It expands to
+/* Roles: predefined sets of ACLs (operations/acls.md). A role is not stored. It expands to
  * ACLs when it is granted. */
 #ifndef SERVER_CONFIG_ROLES_H
 #define SERVER_CONFIG_ROLES_H

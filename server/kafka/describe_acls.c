@@ -1,4 +1,4 @@
-/* DescribeAcls (29), v0-3: docs/operations/security/acls.md. Version 0 has only literal names.
+/* DescribeAcls (29), v0-3: docs/operations/acls.md. Version 0 has only literal names.
  *
  * Served from local state, because Java's admin client sends it to any node. */
 #include "rpc/kafka/codec.h"

@@ -1,4 +1,4 @@
-"""HAProxy and nginx with the configurations of docs/operations/load-balancers.md.
+"""HAProxy and nginx with the configurations of docs/operations/sizing.md.
 
 Each function writes its files to [folder] and returns the command of the master process.
 [routes] is {port on [host]: the three nodes' "host:port"}.
@@ -7,7 +7,7 @@ Each function writes its files to [folder] and returns the command of the master
 import pathlib
 import re
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/operations/load-balancers.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/operations/sizing.md"
 
 
 def code_blocks(language):

@@ -1,5 +1,5 @@
 /* PUT /v1/cluster/feature-level, with the body {"feature_level": 1}: ends an upgrade
- * (upgrading.md).
+ * (nodes.md).
  */
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"

@@ -1,4 +1,4 @@
-/* CreateAcls (30), v0-3: docs/operations/security/acls.md. Version 0 has only literal names.
+/* CreateAcls (30), v0-3: docs/operations/acls.md. Version 0 has only literal names.
  *
  * ACLs are exempt from the state quota: a full cluster must still accept a DENY, and LIMIT_ACLS
  * bounds them. */

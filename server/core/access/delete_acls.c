@@ -1,4 +1,4 @@
-/* DeleteAcls (31), v0-3: docs/operations/security/acls.md. Version 0 has only literal names.
+/* DeleteAcls (31), v0-3: docs/operations/acls.md. Version 0 has only literal names.
  *
  * The leader proposes the matching ACLs rather than the filters, so the response lists exactly what
  * was deleted. A filter with too many matches deletes nothing. */

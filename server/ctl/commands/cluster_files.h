@@ -1,4 +1,4 @@
-/* Writes the configuration and the secrets of a new cluster. docs/getting-started/cluster.md lists
+/* Writes the configuration and the secrets of a new cluster. docs/operations/install.md lists
  * the files. */
 #ifndef SERVER_CTL_COMMANDS_CLUSTER_FILES_H
 #define SERVER_CTL_COMMANDS_CLUSTER_FILES_H

@@ -1,4 +1,4 @@
-/* The audit log: one line of JSON per event (security/acls.md). It is a process-wide singleton for
+/* The audit log: one line of JSON per event (acls.md). It is a process-wide singleton for
  * the event loop thread. Events are discarded while it is closed.
  *
  * Every change is written. Logins, failures and denials are deduplicated (audit_dedup.h), so

@@ -1,5 +1,5 @@
 /* An audit event as one line of JSON, in the Open Cybersecurity Schema Framework 1.3.
- * security/acls.md lists the fields. The line is ASCII, whatever bytes the event has. */
+ * acls.md lists the fields. The line is ASCII, whatever bytes the event has. */
 #ifndef SERVER_SYSTEM_LOG_OCSF_H
 #define SERVER_SYSTEM_LOG_OCSF_H
 

@@ -1,4 +1,4 @@
-"""The rolling upgrade and the rollback of docs/operations/upgrading.md, between any two builds."""
+"""The rolling upgrade and the rollback of docs/operations/nodes.md, between any two builds."""
 
 import json
 import random

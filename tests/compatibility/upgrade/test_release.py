@@ -1,4 +1,4 @@
-"""docs/operations/upgrading.md: this build and one with a higher feature level in one cluster."""
+"""docs/operations/nodes.md: this build and one with a higher feature level in one cluster."""
 
 import os
 

@@ -1,4 +1,4 @@
-"""Tests deploy/docker with the commands of docs/operations/containers.md.
+"""Tests deploy/docker with the commands of docs/operations/install.md.
 
 Docker Engine builds the Dockerfile on a Debian 12 from debootstrap, and runs the Compose file.
 No registry is contacted. The engine is not installed, and has namespaces of its own, so the
@@ -31,7 +31,7 @@ from tests.integration.deploy.commands import (
 
 pytestmark = [pytest.mark.slow, pytest.mark.root]
 
-PAGE = (ROOT / "docs/operations/containers.md").read_text()
+PAGE = (ROOT / "docs/operations/install.md").read_text()
 FOLDER = ROOT / "deploy/docker"
 KAFKA_PORTS = {1: 9092, 2: 9192, 3: 9292}
 ADMIN, WORKERS = 2, 3  # offsets from a node's Kafka port

@@ -1,4 +1,4 @@
-"""Runs the commands of docs/guides/kubernetes.md on a real Kubernetes, with a real registry. Then
+"""Runs the commands of operations/kubernetes.md on a real Kubernetes, with a real registry. Then
 tests the examples on that install: logins, rollouts, upgrades, rotated keys and a silent leader.
 
 Needs root and micromamba.
@@ -28,7 +28,7 @@ from tests.integration.deploy.commands import (
 
 pytestmark = [pytest.mark.slow, pytest.mark.root]
 
-PAGE = (ROOT / "docs/guides/kubernetes.md").read_text()
+PAGE = (ROOT / "docs/operations/kubernetes.md").read_text()
 STEPS = list(pages.steps(PAGE))
 REGISTRY = "localhost:5000"
 CTL = "kubectl exec -n roster roster-1 -- rosterctl --timeout 120s"

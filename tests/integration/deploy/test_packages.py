@@ -44,7 +44,7 @@ FILES = "peer.secret", "users", "ca.pem", "password"
 def make_secrets():
     """Returns the settings with which librdkafka logs in. rosterctl gets the environment."""
     run(
-        listing((ROOT / "docs/operations/security/tls.md").read_text(), "umask 077")
+        listing((ROOT / "docs/operations/security.md").read_text(), "umask 077")
         .replace("roster-$i/", "$i/")
         .replace("mkdir roster-$i", "mkdir $i")
     )
@@ -91,11 +91,12 @@ def install(node):
     node.run(f"sed -i '/^#audit.log.file/s/#//' {FILE}")
     node.run("runuser -u roster -- rosterd --check-config")
     settings = listing(PAGE, "node.id=1").replace("node.id=1", f"node.id={node.number}")
+    settings += listing(PAGE, "listeners=SASL_SSL")
     node.run(f"cat >{FILE}", settings.replace("//roster-1", f"//{node.name}") + BACKUPS)
     rejected(node.line("systemctl start roster"), "failed")  # the secrets are missing
     assert (node.unit("ExecMainStatus"), node.unit("ActiveState")) == ("78", "failed")
     run(f"cp {' '.join(FILES)} {node.number}/node.pem {node.name}/root")
-    node.run("cd /root; " + listing(PAGE, "install -m 640"))
+    node.run("cd /root; " + listing(PAGE, "install -m 640 -g roster peer.secret"))
     node.run("runuser -u roster -- rosterd --check-config")
 
 

@@ -74,9 +74,7 @@ def lines(rng, count):
             yield "+", *acl
         near = rng.choice(acls)
         requested = rng.choice([near[4], near[4] + "a", name()])
-        requested = (
-            requested.lstrip("*") or "*"
-        )  # Kafka skips the wildcard for "*a": security/acls.md
+        requested = requested.lstrip("*") or "*"  # Kafka skips the wildcard for "*a": acls.md
         question = near[0], 3, operation(3), 3, requested, rng.choice(USERS), rng.choice(CLIENTS)
         yield rng.choice("?!"), *question
         wide = (1, rng.choice([1, 2]), 1, 1, rng.choice(["_", name()]), "_", "_")

@@ -1,4 +1,4 @@
-"""docs/operations/security/peers.md: TLS between nodes, and the rotation of their secret.
+"""docs/operations/security.md: TLS between nodes, and the rotation of their secret.
 
 Tests the limit PEER_LISTENER_PENDING_MAX.
 """

@@ -1,4 +1,4 @@
-"""Each role of operations/security/acls.md is enough for what that page says, and for no more."""
+"""Each role of operations/acls.md is enough for what that page says, and for no more."""
 
 import os
 import subprocess

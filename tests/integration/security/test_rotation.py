@@ -103,7 +103,7 @@ class Rotations:
         self.wait(lambda: self.reported_crashes() > 0, 15, "the watchdog is not accepted")
 
     def test_the_ca_and_all_certificates(self):
-        """As docs/operations/security/tls.md says."""
+        """As docs/operations/security.md says."""
         self.begin_cluster()
         self.begin_worker(**self.use_certificate(self.ca.client("bob")))
         for name in "ca.pem", "nodes-ca.pem":

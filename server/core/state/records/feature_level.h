@@ -1,6 +1,6 @@
 /* A cluster's feature level says what its nodes may write to the log, to snapshots and to their
  * disks, like Kafka's metadata.version (KIP-778). It is replicated (state_totals.feature_level) and
- * never decreases. upgrading.md is for operators; contributing.md says how to add a level. */
+ * never decreases. nodes.md is for operators; contributing.md says how to add a level. */
 #ifndef SERVER_CORE_STATE_RECORDS_FEATURE_LEVEL_H
 #define SERVER_CORE_STATE_RECORDS_FEATURE_LEVEL_H
 

@@ -1,5 +1,5 @@
 /* A single ACL, which allows or denies an operation on a resource pattern to a principal and host.
- * Names and numbers are Kafka's (KIP-140, KIP-290). See docs/operations/security/acls.md. */
+ * Names and numbers are Kafka's (KIP-140, KIP-290). See docs/operations/acls.md. */
 #ifndef SERVER_CORE_STATE_SECURITY_ACL_H
 #define SERVER_CORE_STATE_SECURITY_ACL_H
 

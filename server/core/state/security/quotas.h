@@ -1,4 +1,4 @@
-/* Client quotas, one row per entity (KIP-546; operations/security/acls.md). */
+/* Client quotas, one row per entity (KIP-546; operations/acls.md). */
 #ifndef SERVER_CORE_STATE_SECURITY_QUOTAS_H
 #define SERVER_CORE_STATE_SECURITY_QUOTAS_H
 

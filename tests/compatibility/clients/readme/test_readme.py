@@ -1,7 +1,7 @@
 """Follows the README and docs/getting-started: their configuration, commands and workers.
 
 First it runs the commands for a single node (alone.py). Then it starts three nodes with
-cluster.md's configuration, and creates the topic with the printed lines for rosterctl and for
+install.md's configuration, and creates the topic with the printed lines for rosterctl and for
 Kafka's tool. Two workers of each language share a group. Each group must share the partitions
 and commit. It must go on when the leading node is killed. When one of the workers is killed, the
 other one must get all partitions and go on from the last positions. On SIGTERM it must leave
@@ -31,7 +31,8 @@ pytestmark = pytest.mark.slow
 TOPIC, PARTITIONS = "jobs", 12  # as in kafka.md
 PAGES = [
     "README.md",
-    *(f"docs/getting-started/{name}.md" for name in ("quickstart", "kafka", "cluster")),
+    *(f"docs/getting-started/{name}.md" for name in ("quickstart", "kafka")),
+    "docs/operations/install.md",
 ]
 BASE_PORT = 26000
 WORKERS = 2
@@ -46,7 +47,7 @@ JOINED_S, FAILOVER_S, EVICTED_S = 60, 100, 90
 
 
 class ReadmeCluster(Cluster):
-    """Nodes with cluster.md's configuration, on this machine's ports and with the tests' election
+    """Nodes with install.md's configuration, on this machine's ports and with the tests' election
     timeout."""
 
     def __init__(self, readme, binary, base_port, directory):
@@ -56,27 +57,26 @@ class ReadmeCluster(Cluster):
     def _configure(self, i):
         node = self.node_dir(i)
         node.mkdir(parents=True)
-        subprocess.run(
-            ["sh", "-ec", examples.indented(self.readme, "head -c 32")], cwd=node, check=True
-        )
+        make_secrets = examples.indented(self.readme, "(umask 077; head").splitlines()[0]
+        subprocess.run(["sh", "-ec", make_secrets], cwd=node, check=True)
         if i > 1:  # the same on every node
             shutil.copy(self.node_dir(1) / "peer.secret", node / "peer.secret")
         peers = {rf"roster-{j}:9093": f"127.0.0.1:{port}" for j, port in self.peer_ports.items()}
         self.config(i).write_text(
             examples.replaced(
-                examples.indented(self.readme, "node.id=1"),
+                examples.indented(self.readme, "node.id=1")
+                + examples.indented(self.readme, "listeners=PLAINTEXT"),
                 {
                     "^node.id=1": f"node.id={i}",
                     **peers,
                     "/etc/roster": str(node),
-                    "/var/lib/roster": str(node / "data"),
-                    r"0\.0\.0\.0:9092": f"127.0.0.1:{self.ports[i]}",
+                    "//:9092": f"//127.0.0.1:{self.ports[i]}",
                     "roster-1:9092": f"127.0.0.1:{self.ports[i]}",
-                    r"0\.0\.0\.0:9095": self.workers(i),
-                    r"0\.0\.0\.0:9094": f"127.0.0.1:{self.ports[i] + 25}",
+                    "=:9095": f"={self.workers(i)}",
+                    "=:9094": f"=127.0.0.1:{self.ports[i] + 25}",
                 },
             )
-            + f"\nraft.election.timeout.ms={timing.ELECTION_MS}\n"
+            + f"\ndata.dir={node}/data\nraft.election.timeout.ms={timing.ELECTION_MS}\n"
         )
         done = subprocess.run(
             [self.binary, "--config", str(self.config(i)), "--check-config"],
@@ -85,10 +85,10 @@ class ReadmeCluster(Cluster):
             text=True,
         )
         if done.returncode != 0:
-            raise ClusterError(f"--check-config of cluster.md's configuration: {done.stdout}")
+            raise ClusterError(f"--check-config of install.md's configuration: {done.stdout}")
 
     def declare_topic(self, rosterctl):
-        """Runs cluster.md's line for rosterctl, deletes the topic, and runs the line for Kafka's
+        """Runs install.md's line for rosterctl, deletes the topic, and runs the line for Kafka's
         tool."""
         admin = {rf"roster-{i}\b": f"127.0.0.1:{port + 25}" for i, port in self.ports.items()}
         line = examples.replaced(

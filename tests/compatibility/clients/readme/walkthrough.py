@@ -1,4 +1,5 @@
-"""Follows security.md as printed, in one shell, and tries each cell of its table of roles.
+"""Follows install.md and then security.md as printed, in one shell, and tries each cell of the
+table of roles in acls.md.
 
 The three machines are three addresses of this one, each with folders of its own.
 """
@@ -10,7 +11,7 @@ import uuid
 
 from tests.compatibility.clients import clients
 from tests.compatibility.clients.readme import alone, examples
-from tests.harness import timing
+from tests.harness import pages, timing
 
 GROUPS_TOOL = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"
 SCRIPT = """
@@ -36,8 +37,8 @@ for i in 1 2 3; do
     sees 200 curl -s -w '%{{http_code}}' --cacert ca.pem https://roster-$i:9094/readyz
 done
 {admin}
-{users}
 {worker}
+{users}
 sees 'jobs +11 +1 ' rosterctl group describe crawl-news
 {{ {curl} }} >owners
 grep '"jobs/11"' owners
@@ -52,14 +53,17 @@ rosterctl topic create other
 {roles}
 if grep -aE 'ERROR|not_secured|WARN certificate' node-*/log; then exit 1; fi
 """
-BLOCKS = {
+# test_packages.py installs the packages, and starts the service.
+INSTALL_BLOCKS = {
     "files": "rosterctl cluster init",
     "node": "rosterd ",
     "admin": ". ./admin.env",
+    "worker": "rosterctl user add",
+}
+CLIENT_BLOCKS = {
     "users": "rosterctl user add",
     "curl": "curl",
     "librdkafka": "cat > librdkafka",
-    "worker": "ROSTER_USER=crawler ROSTER_PASSWORD_FILE=$PWD/crawler.password \\",
     "denied": "ROSTER_USER=crawler ROSTER_PASSWORD_FILE=$PWD/crawler.password rosterctl",
     "java": "cat > java",
     "audit": "jq",
@@ -115,18 +119,25 @@ def roles(page):
                     yield line
 
 
+def find_blocks(text, beginnings):
+    return {name: examples.indented(text, beginning) for name, beginning in beginnings.items()}
+
+
 def follow(root, binary, rosterctl):
-    page = (root / "docs/operations/security.md").read_text()
+    install = (root / "docs/operations/install.md").read_text()
+    security = (root / "docs/operations/security.md").read_text()
+    acls = (root / "docs/operations/acls.md").read_text()
+    case = security[slice(*pages.sections(security)["Connect clients"])]
     place = examples.PLACE / "security"
     shutil.rmtree(place, ignore_errors=True)
     place.mkdir(parents=True)
-    blocks = {name: examples.indented(page, beginning) for name, beginning in BLOCKS.items()}
-    if len(blocks) != page.count("\n\n    "):
+    blocks = find_blocks(install, INSTALL_BLOCKS) | find_blocks(case, CLIENT_BLOCKS)
+    if len(CLIENT_BLOCKS) != case.count("\n\n    "):
         raise examples.ExampleError("security.md has commands that this test does not run")
     blocks["node"] = examples.replaced(blocks["node"], {"/etc/roster": "node-$1"}).strip()
     blocks["audit"] = examples.replaced(blocks["audit"], {"/var/log/roster": "node-*"})
     line = examples.replaced(
-        re.escape(examples.fenced(page, "json", "crawler")), {r"10\\\.0\\\.0\\\.7": "127[.0-9]+"}
+        re.escape(examples.fenced(case, "json", "crawler")), {r"10\\\.0\\\.0\\\.7": "127[.0-9]+"}
     )
     alone.run(
         "docs/operations/security.md",
@@ -137,6 +148,6 @@ def follow(root, binary, rosterctl):
             election_ms=timing.ELECTION_MS,
             groups_tool=shlex.join([*clients.KAFKA_TOOLS.command, GROUPS_TOOL]),
             line=shlex.quote(line),
-            roles="\n".join(roles(page)),
+            roles="\n".join(roles(acls)),
         ),
     )

@@ -1,6 +1,6 @@
 """Behind HAProxy, losing a node stops no client, whether Roster recognizes its library or not.
 
-HAProxy has the configuration of docs/operations/load-balancers.md. The applications are those of
+HAProxy has the configuration of docs/operations/sizing.md. The applications are those of
 node_loss.py, and three more that get stuck there: see its run with `--clients clickhouse`.
 """
 
