@@ -107,9 +107,10 @@ def programs_with(bug):
     with open(BINARIES / "lock", "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         build_tree = build(bug, set(names), BINARIES)
-        return [
-            shutil.copy2(build_tree / "server" / name, BINARIES / f"{name}-{bug}") for name in names
-        ]
+        folder = BINARIES / f"bug-{bug}"
+        folder.mkdir(exist_ok=True)
+        shutil.copy2(build_tree / "server/roster-shim", folder)  # rosterctl looks beside itself
+        return [shutil.copy2(build_tree / "server" / name, folder) for name in names]
 
 
 def message_of(out):

@@ -22,7 +22,6 @@
 #include "server/ctl/client/credentials.h"
 #include "server/ctl/ctl.h"
 #include "server/ctl/work/entrypoint.h"
-#include "server/ctl/work/shim.h"
 #include "server/ctl/work/watchdog.h"
 #include "server/ctl/work/work.h"
 
@@ -318,10 +317,7 @@ static enum ctl_status run(int argc, char **argv)
 
 int main(int argc, char **argv)
 {
-    /* `rosterctl work` runs this program again under these names. */
-    if (strcmp(argv[0], SHIM_NAME) == 0) {
-        return shim_run(argc, argv);
-    }
+    /* `rosterctl work` runs this program again under this name. */
     if (strcmp(argv[0], WATCHDOG_NAME) == 0) {
         return watchdog_run(argc, argv);
     }

@@ -10,6 +10,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("ROSTER_BUILD", ROOT / ".build/dev")).resolve()
 ROSTERD = os.path.abspath(os.environ.get("ROSTERD", BUILD / "server/rosterd"))
 ROSTERCTL = os.path.abspath(os.environ.get("ROSTERCTL", BUILD / "server/rosterctl"))
+ROSTER_SHIM = str(pathlib.Path(ROSTERCTL).resolve().with_name("roster-shim"))
 # A rosterd in which certain entries crash: tests/mutation/crashing_apply.c.
 CRASHING_ROSTERD = os.path.abspath(
     os.environ.get("CRASHING_ROSTERD", BUILD / "tests/mutation/crashing/rosterd")

@@ -143,15 +143,6 @@ void terminal_print_document(FILE *stream, struct span document)
     fwrite(document.data + printed, 1, document.len - printed, stream);
 }
 
-void terminal_print_json(FILE *stream, const json_t *json, size_t flags)
-{
-    char *text = json_dumps(json, flags);
-    if (text != NULL) { /* a response without a body has no JSON */
-        terminal_print_document(stream, span_from_cstr(text));
-    }
-    free(text);
-}
-
 bool terminal_write_binary(struct span bytes)
 {
     ensure(!isatty(STDOUT_FILENO));

@@ -22,7 +22,7 @@ add_library(ctlwork STATIC
     prefix.c
     probe_port.c
     resolver.c
-    shim.c
+    shim_program.c
     signals.c
     stall.c
     stats.c
@@ -40,9 +40,18 @@ add_library(ctlwork STATIC
     ../../system/log/log_json.c
     ../cli/duration.c
     ../cli/terminal.c
+    ../cli/terminal_json.c
     ../client/addresses.c
     ../client/credentials.c
     ../client/kafka_port.c
     ../client/nodes.c)
 target_link_libraries(ctlwork PUBLIC http_request_parser system_cas rpc roster_options PkgConfig::UV PkgConfig::CURL
     PkgConfig::JANSSON PkgConfig::CRYPTO Threads::Threads)
+
+# One runs for each command, and every shared library would add to the memory of each.
+add_executable(roster-shim children.c shim.c ../cli/terminal.c)
+target_include_directories(roster-shim SYSTEM PRIVATE ${JANSSON_INCLUDE_DIRS}) # for terminal.h
+target_link_libraries(roster-shim PRIVATE rpc roster_options)
+set_target_properties(roster-shim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/server)
+install(TARGETS roster-shim RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+add_dependencies(ctlwork roster-shim) # whoever builds rosterctl needs it too

@@ -8,6 +8,8 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/build.h"
+#include "server/ctl/work/shim_program.h"
 #include "server/system/clock.h"
 
 enum { STREAMS = 2, READ_BYTES = 64 * 1024, DRAIN_MS = 1000 };
@@ -201,17 +203,19 @@ static void drain_report(struct work_command *command)
 
 /* ---- Spawn ---- */
 
-/* The shim's own argument vector: its name, then the command's. */
+/* The shim's own argument vector: its name, our version, then the command's. */
 static char **shim_argv(char **argv)
 {
     size_t count = 0;
     while (argv[count] != NULL) {
         count++;
     }
-    char **out = memory_new_array(count + 2, sizeof *out);
+    char **out = memory_new_array(count + 3, sizeof *out);
     static char name[] = SHIM_NAME;
+    static char version[] = ROSTER_VERSION;
     out[0] = name;
-    memcpy(out + 1, argv, (count + 1) * sizeof *out);
+    out[1] = version;
+    memcpy(out + 2, argv, (count + 1) * sizeof *out);
     return out;
 }
 
@@ -237,11 +241,11 @@ static int open_stream(struct stream *stream, int *write_fd)
 
 static int spawn(uv_loop_t *loop, struct work_command *command, char **argv, const int *write_fds)
 {
-    char self[] = "/proc/self/exe";
     uv_stdio_container_t stdio[] = {
         {.flags = UV_CREATE_PIPE | UV_READABLE_PIPE | UV_WRITABLE_PIPE,
          .data.stream = (uv_stream_t *)&command->control},
         [SHIM_WATCHDOG_FD] = {.flags = UV_INHERIT_FD, .data.fd = command->spec.watchdog_fd},
+        [SHIM_PROGRAM_FD] = {.flags = UV_INHERIT_FD, .data.fd = command->spec.shim_fd},
     };
     for (int i = 0; i < STREAMS; i++) {
         stdio[1 + i].flags = UV_INHERIT_FD;
@@ -250,7 +254,7 @@ static int spawn(uv_loop_t *loop, struct work_command *command, char **argv, con
 
     uv_process_options_t options = {
         .exit_cb = on_shim_exit,
-        .file = self,
+        .file = SHIM_PROGRAM_PATH,
         .args = argv,
         .env = command->spec.env,
         .flags = UV_PROCESS_DETACHED,

@@ -18,6 +18,7 @@ struct command_spec {
     char **env;                 /* ends with NULL; all three are only read by command_start() */
     const struct rlimit *files; /* the limit on open files */
     int watchdog_fd; /* the write end of the watchdog's pipe, which the command inherits */
+    int shim_fd;     /* from shim_program_open() */
     void *ctx;
     /* Gets each line of the command's output (fd 1) and errors (fd 2). */
     void (*line)(void *ctx, int fd, struct span line, enum line_part part);

@@ -13,6 +13,7 @@
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/work/children.h"
 #include "server/ctl/work/last_good.h"
+#include "server/ctl/work/shim_program.h"
 #include "server/ctl/work/signals.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
@@ -287,6 +288,15 @@ static void raise_files_limit(struct worker *worker)
     setrlimit(RLIMIT_NOFILE, &max);
 }
 
+/* Our parent may have left it blocked. libuv would then never see a shim end. */
+static void unblock_sigchld(void)
+{
+    sigset_t child;
+    sigemptyset(&child);
+    sigaddset(&child, SIGCHLD);
+    sigprocmask(SIG_UNBLOCK, &child, NULL);
+}
+
 /* Returns false after an error, which it has printed. */
 static bool keep_credentials(const struct nodes *nodes)
 {
@@ -308,6 +318,7 @@ int loop_run(struct worker *worker)
         return WORK_USAGE;
     }
     signal(SIGPIPE, SIG_IGN);
+    unblock_sigchld();
     if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) {
         terminal_print_to(
             stderr,
@@ -318,6 +329,10 @@ int loop_run(struct worker *worker)
     }
     raise_files_limit(worker);
     ensure(uv_loop_init(&worker->loop) == 0);
+    worker->shim_fd = shim_program_open(&worker->loop);
+    if (worker->shim_fd < 0) {
+        return WORK_REJECTED;
+    }
     if (worker->options.metrics_address.port != 0) {
         worker->probe_port = probe_port_new(worker);
         if (worker->probe_port == NULL) {

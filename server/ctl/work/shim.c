@@ -16,11 +16,13 @@
 #include <unistd.h>
 
 #include "rpc/base/minmax.h"
+#include "rpc/build.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/work/children.h"
 #include "server/system/clock.h"
 
 enum { CONTROL = STDIN_FILENO, PAUSE_MIN_MS = 2, PAUSE_MAX_MS = 200 };
+enum { ARGUMENT_VERSION = 1, ARGUMENT_COMMAND };
 enum { NOT_STARTED_STATUS = SHIM_NOT_EXECUTABLE << 8 }; /* as waitpid() would give it */
 
 struct shim {
@@ -319,12 +321,17 @@ static void supervise(struct shim *shim, char **argv)
     kill_descendants(shim);
 }
 
-int shim_run(int argc, char **argv)
+int main(int argc, char **argv)
 {
     struct shim shim = {.status = NOT_STARTED_STATUS, .stop_at_ms = INT64_MAX};
     prctl(PR_SET_NAME, SHIM_NAME);
-    if (argc < 2) {
-        fail_to_open();
+    if (argc <= ARGUMENT_VERSION || strcmp(argv[ARGUMENT_VERSION], ROSTER_VERSION) != 0) {
+        terminal_print_to(stderr, "%s: only rosterctl work of version %s can start this program\n",
+                          SHIM_NAME, ROSTER_VERSION);
+        _exit(EXIT_FAILURE);
+    }
+    if (argc == ARGUMENT_COMMAND) {
+        _exit(SHIM_VERSION_MATCHES);
     }
     if (!open_shim(&shim)) {
         fail_to_open();
@@ -335,7 +342,7 @@ int shim_run(int argc, char **argv)
         wait_for_event(&shim);
     }
     if (!shim.is_orphan && clock_boottime_ms() < shim.deadlines.term_at_ms) {
-        supervise(&shim, argv + 1);
+        supervise(&shim, argv + ARGUMENT_COMMAND);
     }
     report(&shim);
     _exit(EXIT_SUCCESS);

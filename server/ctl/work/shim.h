@@ -16,9 +16,14 @@
  * killed, the kernel kills the command (PR_SET_PDEATHSIG), and the worker, also a subreaper, kills
  * the descendants.
  *
- * The shim is the rosterctl binary under another name and in its own session. Neither signals to
- * the worker's process group nor `killall rosterctl` reach it. It ignores those that do, such as a
- * signal to a whole cgroup. One that is meant for the command comes over the control socket. */
+ * The shim is a separate program, and runs in its own session. Neither signals to the worker's
+ * process group nor `killall rosterctl` reach it. It ignores those that do, such as a signal to a
+ * whole cgroup. One that is meant for the command comes over the control socket.
+ *
+ *     roster-shim VERSION [COMMAND [ARGUMENT...]]
+ *
+ * VERSION is the worker's, and must be the shim's too, since the messages below may change.
+ * Descriptors 1 and 2 are for the command's output. */
 #ifndef SERVER_CTL_WORK_SHIM_H
 #define SERVER_CTL_WORK_SHIM_H
 
@@ -57,8 +62,8 @@ struct shim_report {
 /* Exit statuses for a command that cannot be executed. A shell uses the same. */
 enum { SHIM_NOT_EXECUTABLE = 126, SHIM_NOT_FOUND = 127 };
 
-/* The shim's main function. argv[0] is SHIM_NAME, and the command follows. Descriptors 1 and 2
- * are for the command's output. The shim's own exit status has no meaning. */
-int shim_run(int argc, char **argv);
+/* The shim's exit status if it gets the right version and no command. It is not 0, with which even
+ * an empty file exits. With a command, the shim's own exit status has no meaning. */
+enum { SHIM_VERSION_MATCHES = 10 };
 
 #endif

@@ -540,6 +540,7 @@ static struct work_command *spawn(struct work_task *task, int *error)
         .env = environment.entries,
         .files = &worker->files,
         .watchdog_fd = worker->watchdog.write_end,
+        .shim_fd = worker->shim_fd,
         .ctx = task,
         .line = on_line,
         .end = on_end,

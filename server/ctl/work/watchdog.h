@@ -6,8 +6,8 @@
  * Nothing is written to the pipe: the watchdog waits for EOF. A shim exits only after all its
  * descendants. The commands inherit the pipe too, in case their shims are killed with the worker.
  *
- * Safety does not depend on this process. Like a shim, it is the rosterctl binary under another
- * name and in its own session. */
+ * Safety does not depend on this process. It is the rosterctl binary under another name and in its
+ * own session. */
 #ifndef SERVER_CTL_WORK_WATCHDOG_H
 #define SERVER_CTL_WORK_WATCHDOG_H
 

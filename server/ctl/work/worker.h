@@ -34,6 +34,7 @@ struct worker {
     struct lease lease; /* of the last accepted heartbeat; each task has its own */
     struct work_member member;
     struct watchdog watchdog;
+    int shim_fd; /* the program roster-shim; open until this process ends */
     struct output outputs[WORKER_OUTPUTS]; /* our standard output and standard error */
     struct rlimit files;                   /* the limit on open files that the commands get */
     json_t *assignment;                    /* "shards" of the last response */

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from tests.harness.programs import BUILD, ROSTERCTL, ROSTERD
+from tests.harness.programs import BUILD, ROSTER_SHIM, ROSTERCTL, ROSTERD
 
 BRANCH_PROTECTION = {"x86_64": "x86 feature: IBT", "aarch64": "AArch64 feature: BTI, PAC"}
 
@@ -23,7 +23,9 @@ def test_coroutines_have_branch_protection_but_no_shadow_stack():
     assert BRANCH_PROTECTION[platform.machine()] + "\n" in readelf("--notes", coroutines)
 
 
-@pytest.mark.parametrize("program", [ROSTERD, ROSTERCTL], ids=["rosterd", "rosterctl"])
+@pytest.mark.parametrize(
+    "program", [ROSTERD, ROSTERCTL, ROSTER_SHIM], ids=["rosterd", "rosterctl", "roster-shim"]
+)
 def test_no_program_is_marked_for_a_shadow_stack(program):
     notes = readelf("--notes", program)
     assert "SHSTK" not in notes

@@ -49,7 +49,15 @@ class Worker:
     [under] is a command that runs another one, and through which the worker is started."""
 
     def __init__(
-        self, directory, bootstrap, script, *options, name="worker", stdout=None, under=()
+        self,
+        directory,
+        bootstrap,
+        script,
+        *options,
+        name="worker",
+        stdout=None,
+        under=(),
+        program=ROSTERCTL,
     ):
         self.directory = pathlib.Path(directory)
         self.traces = self.directory / "traces"
@@ -59,7 +67,7 @@ class Worker:
             self.process = subprocess.Popen(
                 [
                     *under,
-                    ROSTERCTL,
+                    program,
                     "work",
                     "--bootstrap",
                     bootstrap,
