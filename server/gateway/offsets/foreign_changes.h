@@ -3,7 +3,16 @@
  * has no members, and the mirror then overwrites it.
  *
  * Such a change is logged, and kept for the health monitor. It is never applied, since a delayed
- * write of an earlier leader looks the same: R29 (mirror). Nothing here is replicated. */
+ * write of an earlier leader looks the same: R29 (mirror). Nothing here is replicated.
+ *
+ * A change is overwritten without a report in these cases:
+ *
+ *   - It arrives between the mirror's read and its write.
+ *   - The partition has a commit that is not mirrored yet, and the leader is new or the group uses
+ *     transactions.
+ *   - A transaction commits to the partition before the next comparison.
+ *   - It looks like one of the leader's own recent writes: an offset in the range of the commits
+ *     that Kafka did not acknowledge, or any deletion in the group. */
 #ifndef SERVER_GATEWAY_OFFSETS_FOREIGN_CHANGES_H
 #define SERVER_GATEWAY_OFFSETS_FOREIGN_CHANGES_H
 
