@@ -471,12 +471,11 @@ class EachConsumer:
             lease(99, "SHARD_END"),  # has expired
         ]
 
-        blocks = pages.BLOCK.finditer((ROOT / GUIDE).read_text())
-        (script,) = [block["text"] for block in blocks if block["file"] == "from_kcl.py"]
+        script = ROOT / "rpc/clients/python/example_from_kcl.py"
         offsets = self.cluster.directory / "offsets.json"
         offsets.write_bytes(
             subprocess.check_output(
-                [TOOLS / "venv/bin/python", "-c", script, self.cluster.workers(1), STREAM],
+                [TOOLS / "venv/bin/python", script, self.cluster.workers(1), STREAM],
                 input=json.dumps({"Items": leases}).encode(),
                 env=environment(self.kinesis.url),
             )
