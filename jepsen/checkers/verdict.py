@@ -8,7 +8,7 @@ S = 1000 * MS
 
 @dataclasses.dataclass
 class Violation:
-    """A violation. [invariant]: its name in README.md, or "format" if the history is malformed.
+    """A violation. [invariant]: such as "fencing", or "format" if the history is malformed.
     [checker]: the name of the checker that found it. [text]: a description. [events]: their indexes
     in the history. [begin], [end]: the time of the violation in nanoseconds; end 0: it has no
     particular time."""

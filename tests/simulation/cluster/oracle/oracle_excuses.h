@@ -1,5 +1,5 @@
 /* The violations that the oracle accepts, because they are documented limits. Each has a name, and
- * is traced and counted. tests/simulation/core/README.md gives an example of each. */
+ * is traced and counted. */
 #ifndef TESTS_SIMULATION_CLUSTER_ORACLE_ORACLE_EXCUSES_H
 #define TESTS_SIMULATION_CLUSTER_ORACLE_ORACLE_EXCUSES_H
 
@@ -10,13 +10,15 @@
 enum excuse {
     EXCUSE_NONE,
 
-    /* A partition is freed while a slow on_assign callback uses it (oracle_reports.h). It was
+    /* A partition is freed while a slow on_assign callback uses it (oracle_reports.h). There is no
+     * excuse if Roster asked for the client's list in an ordinary rebalance. The partition was
      * missing from a list that the client sent ... */
     EXCUSE_LIST_AFTER_FAULT,       /* after a lost response or a failed heartbeat */
     EXCUSE_LIST_OF_EARLIER_CHANGE, /* to acknowledge its previous assignment */
     EXCUSE_LIST_FOR_NEW_LEADER,    /* because a new leader had to ask for it */
 
-    /* A revocation hangs until the rebalance timeout (oracle_reports.h). */
+    /* A revocation hangs until the rebalance timeout (oracle_reports.h). There is no excuse if the
+     * member has the group's assignment epoch, because the leader can then ask it. */
     EXCUSE_HANG_NEVER_RECEIVED, /* the client never received what it must revoke */
     EXCUSE_HANG_AFTER_FAILOVER, /* the target changed again before the new leader asked */
 
