@@ -50,7 +50,7 @@ static json_t *export_of(const struct group_export *exported)
     return json;
 }
 
-/* In Kafka's topics an import has its own rule for the start (guides/gateway.md). */
+/* In Kafka's topics an import has its own rule for the start (guides/offsets.md). */
 static bool has_own_start(const json_t *row)
 {
     return ctl_is_true(row, "started") && !ctl_is_true(row, "upstream");

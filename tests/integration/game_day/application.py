@@ -18,7 +18,7 @@ import time
 
 FETCH_WAIT_MS = 2000
 # With a shorter backoff than a Fetch, librdkafka can stop committing after a change of leader, and
-# the doctor rightly reports a stall: see "A change of coordinator" in docs/reference/gateway.md.
+# the doctor rightly reports a stall: see "Losing a node" in docs/reference/gateway.md.
 RETRY_BACKOFF_MS = FETCH_WAIT_MS + 1000
 
 

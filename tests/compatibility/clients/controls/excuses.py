@@ -174,7 +174,7 @@ def instance_unreleased(history, violation):
 
 def long_move(history, violation):
     """These libraries retry a JoinGroup that a move holds back only for a while, and then report
-    the error and join again (docs/reference/gateway.md)."""
+    the error and join again (docs/guides/gateway.md)."""
     libraries, pattern = ("franz-go", "sarama", "kafkajs"), "(?i)not.(the correct )?coordinator"
     return _has_error(history, violation, libraries, pattern) and any(
         _follows(violation, move.began + SESSION_MS, move.ended)
@@ -185,7 +185,7 @@ def long_move(history, violation):
 
 def join_during_move(history, violation):
     """A group without members moves at once. A consumer that joins it in Kafka just then is fenced,
-    and the move is rejected (docs/reference/gateway.md)."""
+    and the move is rejected (docs/guides/gateway.md)."""
     if violation.rule not in FENCED:
         return False
     joins = [
