@@ -2,6 +2,17 @@
 builds a release, publishes it to stand-ins through failures, and installs it from them alone.
 
 Needs root, micromamba, and a current Go and Node.js.
+
+All tools are real, and so are the OCI registry, the Python index and the npm registry. It cannot
+show:
+
+- The workflow itself: its trigger, permissions, secrets and artifacts.
+- The build in a bare container. The files are built on this machine, with --allow-outdated.
+- GitHub and the Central Portal. Their imitations verify neither the namespace nor the key.
+- The rules of PyPI and npm on names and tokens, npm's trusted publishing, and that PyPI ignores an
+  identical file.
+- Go's public proxy and checksum database. The modules are fetched with git.
+- The chart on Kubernetes, and the files for the other architecture.
 """
 
 import contextlib

@@ -1,4 +1,14 @@
-"""Each step of the workflow `release` gets the secrets that it needs, and can reach no others."""
+"""Each step of the workflow `release` gets the secrets that it needs, and can reach no others.
+
+Some things remain shared:
+
+- All tools of a job can reach its secrets. Maven's plugins can read the signing key, which also
+  signs the checksums, and so can `gh`.
+- Every job trusts Debian's packages, the actions that it uses, and the files of `build`.
+- Those files are an artifact of the run, which a compromised job could replace for later jobs.
+- GitHub's runner, outside the container, receives the secrets of `check` to compare them with the
+  empty string. A secret that is set but wrong is found only by its step.
+"""
 
 import itertools
 
