@@ -17,16 +17,13 @@ protocol. The same clients also read records [through the gateway](../guides/gat
 - **idle**: an idle client sends no unnecessary Fetch requests.
 - **failover**: the leader is killed. *follows*: members are unaffected. *joins anew*: members
   rejoin and resume from their offsets.
-- **SCRAM**: both mechanisms over TLS, through a failover, with special characters in the
-  credentials and only the ACLs of `kafka-acls --consumer`.
-- **mutual TLS**: the same with a client certificate.
+- **SCRAM**, **mutual TLS**: members with the ACLs of `kafka-acls --consumer` survive a failover.
 - **throttled**: members keep their sessions while a quota delays each request by a second.
 - **re-login**: SASL sessions expire every 20 s. *keeps*: the client re-authenticates in place.
   *reconnects*: it reconnects without a rebalance. *joins anew*: the group rebalances.
-- **controls**: members are safe under random pauses, seeks, pins, drains and moves, with slow
-  callbacks, lost responses and changes of leader. Classic clients run with their eager and their
-  cooperative assignor. Each implementation is tested once, so librdkafka only as confluent-kafka.
-  The test lists its [exceptions](../../tests/compatibility/clients/controls/README.md#excuses).
+- **controls**: members are safe under [random pauses, seeks, pins, drains and
+  moves](../../tests/compatibility/clients/controls/README.md), with the exceptions listed there.
+  librdkafka is tested only as confluent-kafka.
 
 "yes" means passed, and "–" means that the library lacks the feature. An empty cell was not tested.
 The clients also have [known faults](../getting-started/kafka.md#known-faults-of-clients).
@@ -44,10 +41,10 @@ REJECTED = """
 ## When a client is rejected
 
 A member has a wrong password, an expired certificate, or lacks permission on its group or on its
-topic. The cells have a part of the error that the application gets. *log* means that these words
-were only in the library's log, or in an error that the library passes on for information. A Java
-client without TLS at a port with TLS logs "Bootstrap broker … disconnected", and does not run out
-of memory. The last column says which clients were also tried with PLAIN and OAUTHBEARER.
+topic. The cells have a part of the error that the application gets. *log* means that the library
+only logs these words, or passes them on for information. A Java client without TLS at a port with
+TLS logs "Bootstrap broker … disconnected". The last column says which clients were also tried with
+PLAIN and OAUTHBEARER.
 
 """
 COLUMNS = [
@@ -108,9 +105,17 @@ def _read_page():
 
 def _write_page(rows, sentence):
     rows = [rows[client.name] for client in EVERY if client.name in rows]
-    PAGE.write_text(
-        HEAD + _table(COLUMNS, rows) + sentence + REJECTED + _table(REJECTED_COLUMNS, rows)
-    )
+    rejected = _table(REJECTED_COLUMNS, _merged(REJECTED_COLUMNS, rows))
+    PAGE.write_text(HEAD + _table(COLUMNS, rows) + sentence + REJECTED + rejected)
+
+
+def _merged(columns, rows):
+    """Returns one row for all clients whose cells in these columns are equal."""
+    names = {}
+    for cells in rows:
+        key = tuple(cells.get(column, "") for column in columns[1:])
+        names.setdefault(key, []).append(cells["client"])
+    return [dict(zip(columns, (", ".join(clients), *key))) for key, clients in names.items()]
 
 
 def _written(text):
@@ -121,7 +126,8 @@ def _written(text):
         if cells[:1] == ["client"]:
             columns = cells
         elif cells:
-            rows.setdefault(cells[0], {}).update(zip(columns, cells))
+            for name in cells[0].split(", "):
+                rows.setdefault(name, {}).update(zip(columns, cells), client=name)
     return rows
 
 

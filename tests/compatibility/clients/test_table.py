@@ -106,6 +106,20 @@ class Row(unittest.TestCase):
         self.assertRegex(page, rf"\| {first.name} \| library 1.2 .* \| yes \|  \|\n")
         self.assertRegex(page, rf"\| {second.name} \| library 1.2 .* \| FAILED \|  \|\n")
 
+    def test_equal_rejections_share_a_row_until_they_differ(self):
+        first, second = table.EVERY[0], table.EVERY[1]
+        with (
+            tempfile.TemporaryDirectory() as folder,
+            unittest.mock.patch.object(table, "PAGE", pathlib.Path(folder) / "page.md"),
+        ):
+            table.write([scenario(first, "logins", READY), scenario(second, "logins", READY)])
+            self.assertIn(f"| {first.name}, {second.name} |", table.PAGE.read_text())
+            intruder = {"t": 1, "event": "intruder", "member": "password", "known": "no"}
+            table.write([scenario(second, "rejected", READY, intruder)])
+            page = table.PAGE.read_text()
+        self.assertIn(f"| {first.name} |  |  |  |  | FAILED |", page)
+        self.assertIn(f"| {second.name} | FAILED |  |  |  | FAILED |", page)
+
     def test_cells_of_other_scenarios_stay(self):
         client = table.EVERY[0]
         flaws = [

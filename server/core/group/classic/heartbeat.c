@@ -1,4 +1,4 @@
-/* Heartbeat (12), v0-4, for a classic group (docs/reference/protocol.md, Heartbeat).
+/* Heartbeat (12), v0-4, for a classic group.
  *
  * Renews the member's session and responds immediately. It is delayed only while the member is
  * being removed, R6 (removal in flight), or before a fencing error (request/read_barrier.h). */

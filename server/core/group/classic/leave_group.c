@@ -1,4 +1,4 @@
-/* LeaveGroup (13), v0-5 (docs/reference/protocol.md, LeaveGroup).
+/* LeaveGroup (13), v0-5: protocol.md, "Admin requests".
  *
  * Up to v2 a request names one member. From v3 on it names several, each with its own error code;
  * v5 adds reasons. An operator removes a static member by its instance id alone. The response is

@@ -1,4 +1,4 @@
-/* SyncGroup (14), v0-5, for a classic group (docs/reference/protocol.md, SyncGroup).
+/* SyncGroup (14), v0-5, for a classic group.
  *
  * The group leader's request carries the assignment of all members. All requests, including the
  * leader's, are delayed until it has been applied. */
