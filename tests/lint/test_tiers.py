@@ -15,7 +15,7 @@ FINDINGS = [
     "server/admin/nodes/findings.def",
     "server/ctl/commands/findings.def",
 ]
-MONITORING = ["deploy/monitoring/*", "deploy/examples/*"]
+MONITORING = ["deploy/monitoring/*", "deploy/examples/*.yaml"]
 GUIDES = [
     "README.md",
     *(f"docs/{folder}/**/*.md" for folder in ("getting-started", "guides", "operations")),

@@ -1,5 +1,7 @@
 """Runs the worked cases of the documentation as printed. harness/pages.py describes their form."""
 
+import shutil
+
 import pytest
 
 from tests.harness import pages
@@ -11,10 +13,14 @@ from tests.integration.docs.health import assert_groups_stay_healthy
 SLOW_GUIDES = {"gateway.md", "kubernetes.md", "streams.md"}
 GUIDES = {path.name for path in ROOT.glob("docs/guides/*.md")} - SLOW_GUIDES
 PAGES = [f"guides/{name}" for name in sorted(GUIDES)] + ["reference/shards.md"]
+# The programs that a page tells its reader to copy.
+EXAMPLES = {"guides/records.md": "deploy/examples/services"}
 
 
 @pytest.mark.parametrize("page", PAGES)
 def test_page(page, tmp_path):
+    if page in EXAMPLES:
+        shutil.copytree(ROOT / EXAMPLES[page], tmp_path, dirs_exist_ok=True)
     with pages.Shell(tmp_path) as shell:
         shell.follow(f"docs/{page}")
         if "\n$ rosterd " in (ROOT / "docs" / page).read_text():

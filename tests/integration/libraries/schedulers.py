@@ -1,22 +1,20 @@
-"""Builds the programs of docs/guides/records.md.
+"""Builds the schedulers of deploy/examples, with the commands of docs/guides/records.md.
 
 Each function of SCHEDULERS gets an empty directory, and returns two commands that run there. The
-first starts the program as printed. The second starts it with other jobs in place of the guide's:
+first starts the program as it is. The second starts it with other jobs in place of the example's:
 $JOBS maps their names to schedules that begin with the second, and each run requests
 $RUNS_URL/NAME/UNIX_TIME/PID. The job `endless` then goes on until it is told to stop.
 """
 
-import re
 import shutil
 import subprocess
 
 from tests.harness import pins
 from tests.harness.programs import ROOT, need
+from tests.integration.deploy.commands import listing
 from tests.integration.libraries.projects import GO_MODULE
-from tests.integration.libraries.services import copy_section
 
-GUIDE = "docs/guides/records.md"
-GOCRON = "github.com/go-co-op/gocron/v2"
+GUIDE = (ROOT / "docs/guides/records.md").read_text()
 
 PYTHON_JOBS = """
 import json
@@ -90,18 +88,22 @@ def shell(script, directory):
     subprocess.run(["bash", "-ec", script], cwd=directory, check=True, timeout=300)
 
 
-def commands_of(section):
-    """Returns a section's commands that build the program, as a script, and the last command."""
-    prose = re.sub("```.*?```", "", section, flags=re.S)
-    *build, start = re.findall("^    (.+)", prose, re.M)
+def copy_example(name, directory):
+    shutil.copytree(ROOT / "deploy/examples" / name, directory, dirs_exist_ok=True)
+
+
+def commands_of(beginning):
+    """Returns a listing's commands that build the program, as a script, and the last command."""
+    *build, start = listing(GUIDE, beginning).strip().splitlines()
     return "\n".join(build), start.split()
 
 
 def apscheduler(directory):
     need("python3-venv")
-    build, (python, program) = commands_of(copy_section(GUIDE, "APScheduler", directory))
+    copy_example("apscheduler", directory)
+    build, (python, program) = commands_of("pip install")
     shutil.copytree(ROOT / "rpc/clients/python", directory / "library")  # pip builds in place
-    build = build.replace(f"{ROOT}/rpc/clients/python", "./library")
+    build = build.replace("../../../rpc/clients/python", "./library")
     pinned = f"PIP_CONSTRAINT={pins.requirements('python-guides')} {build}"
     shell(f"/usr/bin/python3 -m venv venv; . venv/bin/activate; {pinned}", directory)
 
@@ -112,8 +114,9 @@ def apscheduler(directory):
 
 
 def gocron(directory):
-    build, start = commands_of(copy_section(GUIDE, "gocron", directory))
-    shell(build.replace(GOCRON, f"{GOCRON}@v2.23.2"), directory)
+    copy_example("gocron", directory)
+    build, start = commands_of("go build")
+    shell(f"go mod edit -replace {GO_MODULE}={ROOT}/rpc/clients/go\n{build}", directory)
 
     (directory / "jobs.go").write_text(GO_JOBS.replace("GO_MODULE", GO_MODULE))
     shell("go build -o tested", directory)

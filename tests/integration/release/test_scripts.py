@@ -69,9 +69,8 @@ class TestNames:
     def test_the_address_replaces_every_bare_name(self):
         run(SET_ADDRESS)
         bare_name = r'^\s"roster(/.*)?"$|<groupId>roster<|(module|replace|require) roster[ @=/]'
-        assert (
-            attempt(f"git grep -P '{bare_name}' rpc docs tests/integration/libraries").stdout == ""
-        )
+        folders = "rpc docs deploy/examples tests/integration/libraries"
+        assert attempt(f"git grep -P '{bare_name}' {folders}").stdout == ""
         assert run("head -1 rpc/clients/go/go.mod") == f"module {GO_MODULE}"
         run("""grep -F '"logger", "roster"' rpc/clients/go/client.go""")
 

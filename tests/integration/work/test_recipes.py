@@ -235,7 +235,8 @@ class Recipes(unittest.TestCase):
         )
         self.wait_succeeds(f"{curl} -X PUT")
         self.assertIn("403", self.sh("curl -sSf $BUCKET_URL").stderr, "signatures must count")
-        epoch = self.check_fence(LISTINGS["S3"][0], f"{curl}/{KEY} | tail -n 1")
+        script = (ROOT / "deploy/examples/fenced-write-s3").read_text()
+        epoch = self.check_fence(script, f"{curl}/{KEY} | tail -n 1")
         # The next owner writes the same value between our read and our write.
         self.script(
             "curl",
