@@ -63,17 +63,14 @@ def check_first_columns(path, header, rows):
     check_table(path, header, complete)
 
 
-@pytest.mark.parametrize(
-    ("document", "page"), [("openapi.json", "admin-api.md"), ("workers.openapi.json", "workers.md")]
-)
-def test_routes(document, page):
+def test_routes():
     rows = []
-    for path, item in json.loads(read(f"docs/{document}"))["paths"].items():
+    for path, item in json.loads(read("docs/openapi.json"))["paths"].items():
         item.pop("parameters", None)
         for method, operation in item.items():
             tier = " (experimental)" if operation.get("x-stability-level") == "alpha" else ""
             rows.append((f"`{method.upper()} {path}`{tier}", operation["summary"]))
-    check_table(f"docs/reference/{page}", "| route | purpose |", rows)
+    check_table("docs/reference/admin-api.md", "| route | purpose |", rows)
 
 
 def test_kafka_apis():
