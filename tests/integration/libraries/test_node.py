@@ -22,16 +22,7 @@ APPLICATION = """
 import * as roster from 'roster-client';
 
 declare global {
-  const Client: typeof roster.Client;
-  const client: roster.Client;
   const worker: roster.Worker;
-  const work: (shard: Shard) => Promise<void>;
-  const fetchToken: () => Promise<string>;
-  const db: { tenantNames(): Promise<string[]> };
-  const log: Record<'info' | 'warn', (message: string, fields: object) => void>;
-  const stream: any;
-  const handle: (record: unknown) => Promise<void>;
-  type Shard = roster.Shard;
 }
 """
 
@@ -99,9 +90,6 @@ def test_all_code_compiles_with_the_settings_of_tsc_init(project):
     (project / "application.d.ts").write_text(APPLICATION)
     shutil.copy(ROOT / "rpc/clients/node/tests/types.mts", project)
     for number, code in enumerate(node_readme.blocks()):
-        if "new Worker" in code and "import" not in code:
-            # The default settings also declare a browser's Worker.
-            code = f"import {{ Worker }} from 'roster-client';\n{code}"
         (project / f"block{number}.ts").write_text(code)
     result = subprocess.run(["npx", "tsc", "--noEmit"], cwd=project, check=False, timeout=TIMEOUT_S)
     assert result.returncode == 0

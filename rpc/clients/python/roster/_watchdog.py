@@ -50,7 +50,7 @@ KILL_ADVICE = (
     "stood still, as under a debugger or in a call that holds the GIL. "
     "Shorten such work, or raise session_timeout"
 )
-MAX_THREADS = 1000  # The README has the measurement.
+MAX_THREADS = 1000  # tests/many_shards.py measures it.
 THREADS_ADVICE = (
     f"With more than {MAX_THREADS} threads, the GIL can starve the heartbeat. "
     "Make the work an `async def`, or run more workers"
