@@ -3,8 +3,10 @@
  *   RULE:^CN=(.*?),OU=workers,.*$/$1/L, DEFAULT
  *
  * The first rule whose pattern matches the whole subject counts. Then each match of the pattern is
- * replaced, also an empty one at the end. The patterns are PCRE2's. Several threads may use the
- * same rules at once. */
+ * replaced, also an empty one at the end. Several threads may use the same rules at once.
+ *
+ * The patterns are PCRE2's. So, unlike in Java, && is rejected, classes do not nest, and (?i)
+ * covers Unicode. L and U map single characters, so they leave a sharp s unchanged. */
 #ifndef SERVER_NET_TLS_TLS_MAPPING_H
 #define SERVER_NET_TLS_TLS_MAPPING_H
 
