@@ -158,7 +158,7 @@ class Machine(stateful.RuleBasedStateMachine):
         for name in self.workers():
             self.members[name].remember_cluster()
             group = self.model.groups[self.members[name].group]
-            # The rule for the field has_offsets, in reference/workers.md.
+            # The rule for the field has_offsets, in docs/workers.openapi.json.
             if group.offsets and not group.is_paused_for_loss:
                 self.offsets_seen_in[name] = self.model.identity
 

@@ -1,5 +1,5 @@
 /* What the crash back-off does to an application during an incident. The bounds are those of
- * docs/reference/workers.md. `--verbose` shows the measurements. */
+ * docs/guides/deploys.md. `--verbose` shows the measurements. */
 #include <criterion/criterion.h>
 #include <criterion/logging.h>
 
