@@ -34,8 +34,6 @@ import (
 )
 
 const (
-	defaultPollInterval = time.Second
-
 	// The SDK has no timeout of its own. This one includes its retries.
 	requestTimeout = 45 * time.Second
 
@@ -52,8 +50,8 @@ type Config struct {
 	// Stream is the stream's name.
 	Stream string
 
-	// PollInterval is the time from one read of a shard to the next: a second by default. It is
-	// at most half a second with a backlog, and a quarter after an empty page that is behind.
+	// PollInterval is the time from one read of a shard to the next. By default it is a second,
+	// but half a second with a backlog, and a quarter after an empty page that is behind.
 	// Kinesis allows a shard five reads a second, for all its consumers together.
 	PollInterval time.Duration
 
@@ -100,7 +98,6 @@ func NewReader(ctx context.Context, config Config) (*Reader, error) {
 	if config.PollInterval < 0 {
 		return nil, errors.New("kinesis: Config.PollInterval must not be negative")
 	}
-	config.PollInterval = cmp.Or(config.PollInterval, defaultPollInterval)
 	config.Logger = cmp.Or(config.Logger, slog.Default())
 	api := sdk.NewFromConfig(config.AWS, func(options *sdk.Options) {
 		options.Retryer = retry.AddWithMaxBackoffDelay(options.Retryer, maxRetryDelay)

@@ -20,7 +20,9 @@ var errShardGone = errors.New("kinesis: the shard no longer exists")
 // Other errors are those of process or of the SDK, [ErrMalformedAggregate], or say that a seek or
 // an import has set a cursor of the wrong form.
 func (r *Reader) Read(ctx context.Context, shard roster.Shard, process ProcessFunc) error {
-	s := &shardReader{reader: r, shard: shard, process: process, readUntil: time.Now(), limit: firstLimit}
+	s := &shardReader{reader: r, shard: shard, process: process, readUntil: time.Now()}
+	// The size of the records is unknown, and each may have a megabyte.
+	s.limit = int32(pageScale(r.config.PollInterval))
 	if _, err := fmt.Sscanf(shard.Name(), "%d.%s", &s.createdAt, &s.shardID); err != nil {
 		return fmt.Errorf("kinesis: %s is not named after a shard of Kinesis: %w", shard.ID(), err)
 	}
@@ -75,7 +77,7 @@ func (s *shardReader) readToEnd(ctx context.Context) error {
 			}
 		}
 		interval := nextInterval(s.reader.config.PollInterval, behind, len(page.Records), s.limit)
-		s.limit = nextLimit(s.limit, page.Records)
+		s.limit = nextLimit(s.reader.config.PollInterval, s.limit, page.Records)
 		if err := s.shard.Sleep(ctx, max(interval-time.Since(readAt), 0)); err != nil {
 			return err
 		}

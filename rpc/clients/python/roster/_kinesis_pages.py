@@ -5,21 +5,24 @@ The reader in Go chooses the size of a page in the same way.
 
 from __future__ import annotations
 
+import math
 import threading
 from typing import Any, NamedTuple
 
 from . import _forks
 from ._transport import Json
 
+POLL_INTERVAL_S = 1
 # Kinesis sends up to 10 MiB at once, but only 2 MiB a second. Two pages a second are as fast.
 PAGE_BYTES = 1024 * 1024
 BACKLOG_INTERVAL_S = 0.5
 # An old cursor can be many empty pages from the next record. This leaves one of the shard's five
 # reads a second to other consumers.
 GAP_INTERVAL_S = 0.25
-FIRST_LIMIT = 1  # The size of the records is unknown, and each may have a megabyte.
 MAX_GROWTH = 16  # A few records say little about the size of the next thousand.
-MAX_LIMIT = 5000
+PAGE_RECORDS = 5000
+MAX_SCALE = 10  # GetRecords sends at most 10 MiB,
+MAX_LIMIT = 10_000  # and this many records.
 SMALL_RESPONSE_BYTES = 16 * 1024  # It is parsed in a few milliseconds.
 
 
@@ -45,19 +48,21 @@ class Page(NamedTuple):
     names_children: bool
     has_backlog: bool
 
-    def next_interval(self, poll_interval: float) -> float:
-        """Returns the seconds from the read of this page to the next read."""
+    def next_interval(self) -> float:
+        """Returns the seconds from the read of this page to the next read, by default."""
         if not self.has_backlog:
-            return poll_interval
-        return min(poll_interval, BACKLOG_INTERVAL_S if self.records else GAP_INTERVAL_S)
+            return POLL_INTERVAL_S
+        return BACKLOG_INTERVAL_S if self.records else GAP_INTERVAL_S
 
 
 class Pager:
     """Fetches the pages of one shard. Kinesis limits them only by their number of records."""
 
-    def __init__(self, api: Any) -> None:
+    def __init__(self, api: Any, poll_interval: float | None) -> None:
         self.api = api
-        self.limit = FIRST_LIMIT
+        # Fewer reads need larger pages, or the reader would never catch up.
+        self.scale = min(max(math.ceil((poll_interval or 0) / BACKLOG_INTERVAL_S), 1), MAX_SCALE)
+        self.limit = self.scale  # The size of the records is unknown, and each may have a megabyte.
 
     def fetch(self, iterator: str) -> Page:
         response = parser_lock.get_records(self.api, ShardIterator=iterator, Limit=self.limit)
@@ -67,8 +72,8 @@ class Pager:
         has_backlog = behind_s > 0 or len(records) >= self.limit
         if records:
             size = max(sum(len(record.data) for record in records), 1)
-            fitting = max(round(PAGE_BYTES * len(records) / size), 1)
-            self.limit = min(fitting, MAX_GROWTH * self.limit, MAX_LIMIT)
+            fitting = max(round(self.scale * PAGE_BYTES * len(records) / size), 1)
+            self.limit = min(fitting, MAX_GROWTH * self.limit, self.scale * PAGE_RECORDS, MAX_LIMIT)
         return Page(
             records,
             behind_s=behind_s,

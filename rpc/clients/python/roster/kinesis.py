@@ -28,7 +28,7 @@ from typing import Any, TypeVar
 from . import _aggregates, _kinesis_cursor
 from ._client import Client
 from ._errors import RosterError
-from ._kinesis_pages import Page, Pager, StoredRecord, parser_lock
+from ._kinesis_pages import POLL_INTERVAL_S, Page, Pager, StoredRecord, parser_lock
 from ._runtime import log, now, spawn, to_ms
 from ._shard import Shard
 from ._topics import StreamShard
@@ -126,9 +126,9 @@ class Reader:
     Args:
         stream: The stream's name.
         kinesis_client: A client of boto3. The default one is configured by the environment.
-        poll_interval: The seconds from one read of a shard to the next. With a backlog it is
-            at most 0.5, and 0.25 after an empty page that is behind. Kinesis allows a shard five
-            reads a second, for all its consumers together.
+        poll_interval: The seconds from one read of a shard to the next. By default it is 1,
+            but 0.5 with a backlog, and 0.25 after an empty page that is behind. Kinesis allows a
+            shard five reads a second, for all its consumers together.
         deaggregate: Whether to unpack aggregates. Turn it off if the records are arbitrary bytes,
             which can begin like an aggregate by chance.
     """
@@ -141,10 +141,10 @@ class Reader:
         stream: str,
         *,
         kinesis_client: Any = None,
-        poll_interval: float = 1,
+        poll_interval: float | None = None,
         deaggregate: bool = True,
     ) -> None:
-        if to_ms("poll_interval", poll_interval) == 0:
+        if poll_interval is not None and to_ms("poll_interval", poll_interval) == 0:
             raise ValueError("poll_interval must be positive")
         self._stream = stream
         self._api = kinesis_client or _default_client()
@@ -259,7 +259,7 @@ class _ShardReader:
         self.process = process
         created_at, self.shard_id = shard.name.split(".")
         self.created_at = int(created_at)
-        self.pager = Pager(reader._api)
+        self.pager = Pager(reader._api, reader._poll_interval)
         self.iterator: str | None = None
         self.iterator_start: _kinesis_cursor.Cursor | None = None  # the cursor that it was made for
         self.read_until = now()  # Records that have arrived since then may be unread.
@@ -289,7 +289,7 @@ class _ShardReader:
             self.seems_ended = False
         if self.iterator is None and self.confirm_end(page):
             return None
-        return read_at + page.next_interval(self.reader._poll_interval)
+        return read_at + (self.reader._poll_interval or page.next_interval())
 
     def confirm_end(self, page: Page) -> bool:
         """Whether a page without an iterator is the shard's end, rather than a faulty response.
@@ -416,7 +416,7 @@ class _ShardReader:
                 outcome.set_exception(error)
 
         spawn(f"kinesis-{self.shard.id}", call)
-        overdue_at = now() + self.reader._poll_interval
+        overdue_at = now() + (self.reader._poll_interval or POLL_INTERVAL_S)
         while not futures.wait([outcome], OWNERSHIP_CHECK_S).done:
             self.check_ownership()
             if now() > overdue_at:

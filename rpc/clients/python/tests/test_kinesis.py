@@ -2,6 +2,7 @@
 
 import datetime
 import sys
+from unittest import mock
 
 import pytest
 
@@ -53,6 +54,33 @@ def test_a_record_may_lack_a_partition_key():
     records = []
     kinesis.Reader("s", kinesis_client=KeylessStream()).read(FakeShard("s.r.1/7.a"), records.append)
     assert [(record.partition_key, record.data) for record in records] == [("", b"d")]
+
+
+@pytest.mark.parametrize(
+    ("options", "pauses", "limits"),
+    [
+        ({}, [0.25, *[0.5] * 4], [1, 1, 16, 256, 1024, 1024]),
+        ({"poll_interval": 1}, [1] * 5, [2, 2, 32, 512, 2048, 2048]),
+        ({"poll_interval": 60}, [60] * 5, [10, 10, 160, 2560, 10_000, 10_000]),
+    ],
+)
+def test_the_pace_in_a_backlog(options, pauses, limits, monkeypatch):
+    class StreamWithBacklog(EndedStream):
+        def get_records(self, **request):
+            requested.append(request["Limit"])
+            page = super().get_records(**request)
+            if len(requested) == len(limits):
+                return page
+            records = [{**page["Records"][0], "Data": bytes(1024)}] if len(requested) > 1 else []
+            return {"Records": records, "MillisBehindLatest": 1000, "NextShardIterator": "i"}
+
+    requested = []
+    shard = FakeShard("s.r.1/7.a")
+    monkeypatch.setattr(kinesis, "now", lambda: 0)
+    with mock.patch.object(shard, "sleep") as sleep:
+        kinesis.Reader("s", kinesis_client=StreamWithBacklog(), **options).read(shard, id)
+    assert [call.args[0] for call in sleep.call_args_list] == pauses
+    assert requested == limits
 
 
 def test_a_record_that_is_given_up_is_not_saved():
