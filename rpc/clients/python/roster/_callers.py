@@ -28,6 +28,7 @@ current: contextvars.ContextVar[Callers | None] = contextvars.ContextVar("roster
 class Caller:
     task: asyncio.Task[Any]
     active_at: float = 0
+    called_at: float = 0  # when it, or a task that waits for it, last called the shard
     is_waiting: bool = False  # in a method of the shard
 
 
@@ -64,7 +65,7 @@ class Callers:
         """A call counts for all tasks if it is progress, the first one, or from none of them."""
         caller = self.find_caller()
         if caller:
-            caller.active_at = now()
+            caller.called_at = now()
         if is_save or not self.all_active_at or not caller:
             self.all_active_at = now()
 
@@ -106,11 +107,13 @@ class Callers:
                 else:  # It has no stack, so a stall is located in the task that waits.
                     joined[future] = self.joined.get(future) or Caller(caller.task, now())
                     silent.append(joined[future])
+                # A wait with a timeout, between calls of the shard, is idle.
+                joined[future].called_at = max(joined[future].called_at, caller.called_at)
         self.joined = joined
         return min(silent, key=self.silent_since, default=None)
 
     def silent_since(self, caller: Caller) -> float:
-        return max(caller.active_at, self.all_active_at)
+        return max(caller.active_at, caller.called_at, self.all_active_at)
 
 
 @contextlib.contextmanager

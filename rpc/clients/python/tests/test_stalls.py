@@ -19,6 +19,7 @@ if "--gevent" in sys.argv:
 from support import wait_until
 
 import roster
+from roster import _callers
 from roster._health import MAX_FIELD_BYTES, bounded
 from roster._log_queue import queued_log
 from roster._transport import Response
@@ -190,6 +191,29 @@ class Stalls(unittest.TestCase):
 
         with self.worker(work, len(JOINS)):
             self.assert_no_stall()
+
+    def test_a_wait_with_a_timeout_is_idle_between_calls(self):
+        async def sleep():
+            with callers.waiting():
+                await asyncio.Event().wait()
+
+        async def work():
+            callers.begin()
+            sleeper = asyncio.create_task(sleep())
+            change = asyncio.create_task(asyncio.Event().wait())
+            for now.return_value in 10, 20, 30:
+                callers.note_call(is_save=False)
+                asyncio.get_running_loop().call_soon(look)
+                await asyncio.wait({change}, timeout=0)
+            sleeper.cancel()
+
+        def look():
+            silent_since.append(callers.silent_since(callers.longest_silent()))
+
+        callers, silent_since = _callers.Callers(), []
+        with mock.patch.object(_callers, "now") as now:
+            asyncio.run(work())
+        self.assertEqual(silent_since, [10, 20, 30])
 
     def test_a_join_with_a_sleep_hides_no_task_that_never_calls_the_shard(self):
         async def hang():
