@@ -16,8 +16,9 @@ function now() {
   }
   // os.uptime() opens a file, so a reading serves for a millisecond. The time of day shows that
   // the machine was suspended, and the monotonic clock is right even if that time is set.
+  // A test's fake timers freeze performance.now() and process.hrtime(), but not this one.
   const wallMs = Date.now();
-  const monotonicMs = Math.floor(performance.now());
+  const monotonicMs = Math.floor(process.uptime() * 1000);
   if (wallMs !== lastReading.wallMs || monotonicMs !== lastReading.monotonicMs) {
     lastReading = { wallMs, monotonicMs, uptimeMs: os.uptime() * 1000 };
   }

@@ -7,9 +7,9 @@ const { now } = internal('time.js');
 
 // Both other clocks stand still, unless the test moves them.
 function freezeClocks(t) {
-  const clocks = { wallMs: Math.random(), monotonicMs: 0, uptimeS: 1 };
+  const clocks = { wallMs: Math.random(), monotonicS: 0, uptimeS: 1 };
   t.mock.method(Date, 'now', () => clocks.wallMs);
-  t.mock.method(performance, 'now', () => clocks.monotonicMs);
+  t.mock.method(process, 'uptime', () => clocks.monotonicS);
   t.mock.method(os, 'uptime', () => clocks.uptimeS);
   return clocks;
 }
@@ -28,8 +28,10 @@ test('the first reading after a suspend is right', (t) => {
   assert.equal(now(), 61000);
 });
 
-test('the clock runs while the time of day is frozen', { timeout: 60000 }, async (t) => {
+test('the clock runs under fake timers', { timeout: 60000 }, async (t) => {
   t.mock.method(Date, 'now', () => 0);
+  t.mock.method(performance, 'now', () => 0);
+  t.mock.method(process.hrtime, 'bigint', () => 0n);
   const start = now();
   await until(() => now() > start);
 });
