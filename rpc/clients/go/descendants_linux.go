@@ -1,8 +1,9 @@
 package roster
 
 // After a crash, the worker's descendants have another parent, and they may have their own process
-// group and environment. They are therefore tagged with a soft RLIMIT_LOCKS: Linux does not enforce
+// group and environment. They are therefore tagged with a soft RLIMIT_RSS: Linux does not enforce
 // that limit (getrlimit(2)), and preserves it across fork and exec.
+// Python uses another limit, so that its tag stays on a child that runs this library.
 
 import (
 	"bytes"
@@ -16,7 +17,7 @@ import (
 )
 
 const (
-	rlimitLocks      = 10
+	rlimitRSS        = 5
 	pidBits          = 22 // proc(5), pid_max
 	exitPollInterval = 2 * time.Millisecond
 )
@@ -40,7 +41,7 @@ func tagDescendants() descendants {
 	// No other process has had this pid at this time.
 	stat, _ := statOf(pid)
 	tag := 1<<62 | stat.startTime<<pidBits | uint64(pid)
-	if syscall.Setrlimit(rlimitLocks, &syscall.Rlimit{Cur: tag, Max: math.MaxUint64}) != nil {
+	if syscall.Setrlimit(rlimitRSS, &syscall.Rlimit{Cur: tag, Max: math.MaxUint64}) != nil {
 		return descendants{}
 	}
 	return descendants{Worker: pid, Session: stat.session, Tag: tag}

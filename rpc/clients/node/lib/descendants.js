@@ -4,8 +4,9 @@
 // which has its own session, and another worker, which has its own tag.
 //
 // After a crash they have another parent, and they may have their own process group and
-// environment. They are therefore tagged with a soft RLIMIT_LOCKS: Linux does not enforce that
+// environment. They are therefore tagged with a soft RLIMIT_RSS: Linux does not enforce that
 // limit (getrlimit(2)), and preserves it across fork and exec.
+// Python uses another limit, so that its tag stays on a child that runs this library.
 
 const { spawnSync } = require('node:child_process');
 const { existsSync, readFileSync, readdirSync, readlinkSync } = require('node:fs');
@@ -40,9 +41,11 @@ class Descendants {
 
   // Tags the processes that the worker starts from now on. Node itself cannot set a limit.
   tagFromNowOn() {
-    const prlimit = this.#tag && PRLIMIT_PATHS.find(existsSync);
-    if (prlimit && !this.#hasTag(this.#worker)) {
-      spawnSync(prlimit, [`--pid=${this.#worker}`, `--locks=${this.#tag}:`], { stdio: 'ignore' });
+    // Node's permission model may forbid a look at these paths, so each one is tried.
+    for (const prlimit of PRLIMIT_PATHS) {
+      if (this.#tag && !this.#hasTag(this.#worker)) {
+        spawnSync(prlimit, [`--pid=${this.#worker}`, `--rss=${this.#tag}:`], { stdio: 'ignore' });
+      }
     }
   }
 

@@ -177,6 +177,8 @@ function closeInheritedDescriptors() {
 
 async function main() {
   closeInheritedDescriptors();
+  // The worker reads this pipe, and Node may write to it after a crash, as with NODE_DEBUG.
+  process.stderr.on('error', () => {});
   // A service manager signals all processes, and this one must end last.
   for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2']) {
     process.on(signal, () => {});

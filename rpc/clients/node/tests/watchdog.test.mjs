@@ -6,10 +6,12 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { Worker as Thread } from 'node:worker_threads';
 import { newWorker, start, startFakeNode, until, whileRunning } from './helpers.mjs';
+
+const LIBRARY = createRequire(import.meta.url).resolve('roster-client');
 
 // Sets a property for the duration of the test.
 function replace(t, object, name, value) {
@@ -83,8 +85,7 @@ test("the end of a worker's thread kills no child of the process", async (t) => 
     const client = new Client({ nodes: ['${node.workers}'] });
     const work = () => parentPort.postMessage('working');
     new Worker({ client, group: 'crew', topics: ['bots'], work, sessionTimeoutMs: 300000 }).run();`;
-  const workerData = createRequire(import.meta.url).resolve('roster-client');
-  const thread = new Thread(program, { eval: true, workerData });
+  const thread = new Thread(program, { eval: true, workerData: LIBRARY });
   await once(thread, 'message');
   const child = spawn('sleep', ['600']);
   const exit = once(child, 'exit');
@@ -98,9 +99,8 @@ test("the end of a worker's thread kills no child of the process", async (t) => 
 
 test("a process that exits just after its worker's thread leaves no child", async (t) => {
   const node = await start(t);
-  const library = JSON.stringify(createRequire(import.meta.url).resolve('roster-client'));
   const inThread = `
-    const { Client, Worker } = require(${library});
+    const { Client, Worker } = require(${JSON.stringify(LIBRARY)});
     const client = new Client({ nodes: ['${node.workers}'] });
     const work = () => require('node:worker_threads').parentPort.postMessage('working');
     new Worker({ client, group: 'crew', topics: ['bots'], work, sessionTimeoutMs: 300000 }).run();`;
@@ -126,4 +126,42 @@ test("a process that exits just after its worker's thread leaves no child", asyn
   await whileRunning(worker, () => until(() => worker.shards().length === 2));
   toChild.write('?');
   assert.equal(await answer, 'ended');
+});
+
+// Runs a worker that starts a child and crashes. Expects that both the child and the member end.
+async function assertCleanCrash(t, flags, variables) {
+  const node = await start(t);
+  const program = `
+    const { Client, Worker } = require(process.argv[1]);
+    function work() {
+      require('node:child_process').spawn('cat', { stdio: [3, 3, 'ignore'] });
+      process.kill(process.pid, 'SIGKILL');
+    }
+    const client = new Client({ nodes: ['${node.workers}'] });
+    new Worker({ client, group: 'crew', topics: ['bots'], work, sessionTimeoutMs: 300000 }).run();`;
+  const parent = spawn(process.execPath, [...flags, '-e', program, LIBRARY], {
+    env: { ...process.env, ...variables },
+    stdio: ['ignore', 'ignore', 'ignore', 'pipe'],
+  });
+  t.after(() => parent.stdio[3].destroy());
+  assert.deepEqual(await once(parent, 'close'), [null, 'SIGKILL']);
+
+  const worker = newWorker(node.client, { group: 'crew' });
+  await whileRunning(worker, () => until(() => t.signal.aborted || worker.shards().length === 2));
+}
+
+test('a crash frees the shards despite NODE_DEBUG', { timeout: 120000 }, (t) =>
+  assertCleanCrash(t, [], { NODE_DEBUG: 'net' }),
+);
+
+test("the watchdog works under Node's permission model", { timeout: 120000 }, async (t) => {
+  const flag = ['--permission', '--experimental-permission'].find((name) =>
+    process.allowedNodeEnvironmentFlags.has(name),
+  );
+  if (!flag) {
+    t.skip('it needs Node 20');
+    return;
+  }
+  const reads = [dirname(dirname(LIBRARY)), '/proc'].map((path) => `--allow-fs-read=${path}/*`);
+  await assertCleanCrash(t, [flag, '--allow-child-process', ...reads]);
 });

@@ -15,8 +15,9 @@ import java.util.Objects;
  * which has its own session, and another worker, which has its own tag.
  *
  * <p>After a crash they have another parent, and they may have their own process group and
- * environment. They are therefore tagged with a soft RLIMIT_LOCKS: Linux does not enforce that
- * limit (getrlimit(2)), and preserves it across fork and exec.
+ * environment. They are therefore tagged with a soft RLIMIT_RSS: Linux does not enforce that limit
+ * (getrlimit(2)), and preserves it across fork and exec. Python uses another limit, so that its tag
+ * stays on a child that runs this library.
  *
  * <p>The watchdog's path has no lambda and no "+" on strings, whose first use would delay the
  * takeover.
@@ -56,7 +57,7 @@ final class Descendants {
     if (tag.isEmpty() || prlimit.isEmpty() || hasTag(worker)) {
       return;
     }
-    new ProcessBuilder(prlimit.get(), "--pid=" + worker, "--locks=" + tag + ":").start().waitFor();
+    new ProcessBuilder(prlimit.get(), "--pid=" + worker, "--rss=" + tag + ":").start().waitFor();
   }
 
   /** Repeats the search, since a process may fork before it is killed. */
