@@ -71,6 +71,10 @@ def test_go_vet():
     subprocess.run(["go", "vet", "./..."], cwd=GO_MODULE, check=True)
 
 
+def test_go_unit():
+    subprocess.run(["go", "test", "./..."], cwd=GO_MODULE, check=True)
+
+
 def malformed_aggregates(records):
     """All but the first two have a right checksum, and begin with the intact [records]."""
     intact = aggregate(records)
