@@ -128,9 +128,9 @@ def findings(table, further_fields=""):
 
 
 def test_group_findings():
-    found = findings("server/admin/health/findings.def", r', (\w+), "\w+", "(.+)"\)')
-    rows = [(code, severity.lower(), message) for code, severity, message in found]
-    header = "| code | severity | message | when it is reported | what to do |"
+    found = findings("server/admin/health/findings.def", r", (\w+),")
+    rows = [(code, severity.lower()) for code, severity in found]
+    header = "| code | severity | when the group gets it | what to do |"
     check_first_columns(FINDINGS_PAGE, header, rows)
 
 
