@@ -767,8 +767,7 @@ def stranger(harness):
     # The other cluster's responses say nothing about the member, so they have their own checker.
     ignored = Checker(harness.enter_context(tempfile.TemporaryFile()))
     harness.enter_context(Proxy(None, ignored, a.name, as_other_cluster, "127.0.0.11", port))
-    lease_end = time.monotonic() + PAUSED_LEASE_MS / 1000
-    harness.wait(lambda: time.monotonic() > lease_end + 2, "address", "the lease has expired")
+    time.sleep(PAUSED_LEASE_MS / 1000 + 2)  # A worker joins again once its lease has expired.
 
     harness.hosts("127.0.0.1")
     await_new_shard(a, "address")
