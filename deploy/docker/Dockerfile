@@ -18,8 +18,11 @@ RUN deploy/package --arch "$(dpkg --print-architecture)" --out /packages image \
 # The programs on Debian, for workers that need a shell.
 FROM $BASE AS tools
 COPY --from=build /rootfs/opt/roster /opt/roster
-# Debian's images have no public CAs.
-COPY --from=build /rootfs/etc/ssl/certs /etc/ssl/certs
+# Debian's images have no public CAs. Another base keeps its bundle, which may have private ones.
+COPY --from=build /rootfs/etc/ssl/certs/ca-certificates.crt /tmp/public.crt
+RUN bundle=/etc/ssl/certs/ca-certificates.crt \
+    && { test -e $bundle || install -D -m 644 /tmp/public.crt $bundle; } \
+    && rm /tmp/public.crt
 ENV PATH=/opt/roster/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 USER 65532:65532
 ENTRYPOINT ["rosterctl"]

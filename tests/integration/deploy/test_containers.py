@@ -199,19 +199,25 @@ def check_defaults():
     (mount,) = json.loads(run("docker inspect --format '{{json .Mounts}}' plain"))
     assert (mount["Type"], mount["Destination"]) == ("volume", "/var/lib/roster")
     run("docker rm --force --volumes plain")
-
-    docker("docker build -f deploy/docker/Dockerfile --target tools -t localhost/tools .", ROOT)
-    run(
-        "docker run --rm --entrypoint grep localhost/tools"
-        " -q CERTIFICATE /etc/ssl/certs/ca-certificates.crt"
-    )
     log_progress("without settings, a node listens on 127.0.0.1 and keeps its data in a volume")
+
+
+def check_cas_of_tools():
+    bundle = "/etc/ssl/certs/ca-certificates.crt"
+    changes = {"rm -r /etc/ssl": "CERTIFICATE", f"echo private-ca >>{bundle}": "private-ca"}
+    for change, expected in changes.items():
+        # Only this stage gets another base, so that nothing is compiled again.
+        run(f"""sed '/ AS tools$/a RUN {change}' {FOLDER}/Dockerfile >tools.Dockerfile
+            docker build -f tools.Dockerfile --target tools -t localhost/tools {ROOT}
+            docker run --rm --entrypoint grep localhost/tools -q {expected} {bundle}""")
+    log_progress("the image of the tools has its base's CAs, or else the public ones")
 
 
 def play():
     start_engine()
     build_images()
     check_defaults()
+    check_cas_of_tools()
     try:
         docker(listing(PAGE, "cd deploy/docker"), ROOT)
         expect_work("worker-1", "worker-2")
