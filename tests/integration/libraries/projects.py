@@ -4,12 +4,16 @@ A project is in the current directory. It has the commands of the library's `exa
 `counter` for the conformance suite.
 """
 
+import contextlib
+import os
 import re
 import shutil
 import subprocess
+import tempfile
+from unittest import mock
 
 from tests.harness import pins
-from tests.harness.programs import ROOT, need
+from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD, need
 from tests.harness.timing import IS_FULL, TIMEOUT_FACTOR
 
 # deploy/release/set-address changes it.
@@ -137,3 +141,21 @@ class Java:
 
 
 PROJECTS = {"python": Python(), "node": Node(), "go": Go(), "java": Java()}
+
+
+@contextlib.contextmanager
+def installed(language):
+    """Yields the language's project, whose directory is the current one meanwhile."""
+    with tempfile.TemporaryDirectory() as scratch:
+        # Installers leave files beside the sources.
+        copy = shutil.copytree(ROOT / "rpc/clients", f"{scratch}/clients", symlinks=True)
+        os.symlink("clients/conformance", f"{scratch}/conformance")  # for shard_for.csv
+        os.mkdir(f"{scratch}/project")
+        variables = {
+            "LIBRARY_DIR": f"{copy}/{language}",
+            "ROSTERD": ROSTERD,
+            "ROSTERCTL": ROSTERCTL,
+        }
+        with contextlib.chdir(f"{scratch}/project"), mock.patch.dict(os.environ, variables):
+            PROJECTS[language].install()
+            yield PROJECTS[language]

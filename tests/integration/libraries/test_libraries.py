@@ -11,26 +11,23 @@ import json
 import os
 import re
 import shlex
-import shutil
 import signal
 import socket
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 from pathlib import Path
-from unittest import mock
 
 import pytest
 from process_scenarios import is_alive
 from roster.testing import Throwaway
 
 from tests.harness import machine, timing
-from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD, rosterctl
+from tests.harness.programs import ROOT, rosterctl
 from tests.harness.timing import IS_FULL, wait_until
 from tests.integration.libraries.family import family
-from tests.integration.libraries.projects import PROJECTS
+from tests.integration.libraries.projects import PROJECTS, installed
 
 pytestmark = pytest.mark.slow
 only_full = pytest.mark.skipif(not IS_FULL, reason="needs ROSTER_FULL=1")
@@ -44,19 +41,8 @@ LOST_OFFSETS = b"could not commit the last offsets"
 
 @pytest.fixture(scope="module", params=PROJECTS)
 def project(request):
-    with tempfile.TemporaryDirectory() as scratch:
-        # Installers leave files beside the sources.
-        copy = shutil.copytree(ROOT / "rpc/clients", f"{scratch}/clients", symlinks=True)
-        os.symlink("clients/conformance", f"{scratch}/conformance")  # for shard_for.csv
-        os.mkdir(f"{scratch}/project")
-        variables = {
-            "LIBRARY_DIR": f"{copy}/{request.param}",
-            "ROSTERD": ROSTERD,
-            "ROSTERCTL": ROSTERCTL,
-        }
-        with contextlib.chdir(f"{scratch}/project"), mock.patch.dict(os.environ, variables):
-            PROJECTS[request.param].install()
-            yield PROJECTS[request.param]
+    with installed(request.param) as made:
+        yield made
 
 
 @contextlib.contextmanager
