@@ -1,4 +1,4 @@
-# Builds Roster's image from source (docs/operations/containers.md). From the top of the clone:
+# Builds Roster's image from source (docs/operations/install.md). From the top of the clone:
 #
 #   docker build -f deploy/docker/Dockerfile -t localhost/roster .
 

@@ -397,7 +397,7 @@ def probes(run):
                 attacker.start()
             time.sleep(run.seconds / 10)
             times = {"probes without TLS": [succeeds(None, "/livez") for _ in range(20)]}
-            if addresses < 512:  # so many leave a handshake only 100 ms: security/http.md
+            if addresses < 512:  # so many leave a handshake only 100 ms: security.md
                 times |= {"probes": [], "first logins": []}
                 for i in range(10):
                     times["probes"] += [succeeds(context, "/livez") for _ in range(10)]

@@ -35,6 +35,10 @@ def test_the_cases_with_special_steps_exist():
     assert {("runbook.md", CRASH_DRILL), *NEW_WORKER} <= set(cases())
 
 
+def test_every_page_has_a_case():
+    assert {page for page, _ in cases()} == PAGES
+
+
 @pytest.mark.parametrize(("page", "section"), list(cases()))
 def test_page_on_the_practice_cluster(page, section, tmp_path):
     with pages.Shell(tmp_path, ENVIRONMENT) as shell:

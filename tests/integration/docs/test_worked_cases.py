@@ -8,9 +8,8 @@ from tests.harness import pages
 from tests.harness.programs import ROOT
 from tests.integration.docs.health import assert_groups_stay_healthy
 
-# These need Kafka, Kubernetes or Kinesis: see gateway/scenarios/guides.py,
-# deploy/test_kubernetes_workers.py and streams/test_kinesis.py.
-SLOW_GUIDES = {"gateway.md", "kubernetes.md", "streams.md"}
+# These need Kafka or Kinesis: see gateway/scenarios/guides.py and streams/test_kinesis.py.
+SLOW_GUIDES = {"gateway.md", "streams.md"}
 GUIDES = {path.name for path in ROOT.glob("docs/guides/*.md")} - SLOW_GUIDES
 PAGES = [f"guides/{name}" for name in sorted(GUIDES)] + ["reference/shards.md"]
 # The programs that a page tells its reader to copy.
