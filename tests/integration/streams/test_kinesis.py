@@ -528,6 +528,18 @@ class EachConsumer:
         self.check_exactly(self.written)
         self.assertEqual(self.metric("roster_shard_failures_total"), 0)
 
+    def test_a_shard_ends_without_named_children_after_a_checkpoint_of_kcl(self):
+        self.begin_stream(shards=1)
+        self.kinesis.names_children = False
+        records, number = self.write_aggregate(0, ["a", "b", "c"], 0)
+        self.stop_inside(records, number)
+        self.seek(0, f"{number}:2")
+        self.kinesis.split(0)
+        following, _ = self.write_aggregate(1, ["a", "b", "c"], 1)
+        self.consume(self.program)
+        self.await_processed(following)
+        self.assertEqual(self.processed(), records[:1] + following)
+
     def test_an_unlisted_shard_is_read_until_it_has_expired(self):
         self.begin_reading(shards=2)
         name = self.name(shard_id(0))

@@ -68,9 +68,6 @@ func (s *shardReader) readToEnd(ctx context.Context) error {
 		s.shard.ReportTimeLag(behind)
 
 		s.iterator = aws.ToString(page.NextShardIterator)
-		if len(page.Records) > 0 {
-			s.seemsEnded = false
-		}
 		if s.iterator == "" {
 			if isEnd, err := s.confirmEnd(ctx, page); isEnd || err != nil {
 				return err
@@ -137,6 +134,7 @@ func (s *shardReader) processStored(ctx context.Context, stored types.Record) er
 		if err := s.shard.SaveCursor(cursorAfter(sequenceNumber, index, len(records))); err != nil {
 			return err
 		}
+		s.seemsEnded = false // Not for each page: a new iterator may repeat an aggregate.
 		s.shard.ReportTimeLag(time.Since(arrivalTimestamp))
 	}
 	return nil

@@ -285,8 +285,6 @@ class _ShardReader:
         self.shard.report_time_lag(page.behind_s)
 
         self.iterator = page.next_iterator
-        if page.records:
-            self.seems_ended = False
         if self.iterator is None and self.confirm_end(page):
             return None
         return read_at + (self.reader._poll_interval or page.next_interval())
@@ -327,6 +325,7 @@ class _ShardReader:
             if inspect.isawaitable(self.process(record)):
                 raise TypeError("process must not be asynchronous: nothing would await it")
             self.shard.save_cursor(_kinesis_cursor.after(sequence_number, index, len(unpacked)))
+            self.seems_ended = False  # Not for each page: a new iterator may repeat an aggregate.
             self.shard.report_time_lag(time.time() - arrival_timestamp)
 
     def first_unprocessed(self, stored: StoredRecord) -> int:
