@@ -166,6 +166,29 @@ def test_a_crash_spares_daemons_other_workers_and_strangers(project, tmp_path):
         wait_until(lambda: (tmp_path / "steps").read_text() != steps, 30, "the successor rests")
 
 
+@pytest.mark.parametrize("project", ["node", "go", "java"], indirect=True)
+def test_a_crash_of_a_python_worker_ends_a_child_with_another_library(project, monkeypatch):
+    program = """if True:
+        import roster, subprocess, sys
+        def work(shard):
+            subprocess.run(["sh", "-c", 'echo $$; exec "$@"', "sh", *sys.argv[2:], sys.argv[1]])
+        roster.Worker(roster.Client(sys.argv[1]), "g", ["jobs"], work, session_timeout=300).run()
+    """
+    monkeypatch.setenv("PYTHONPATH", str(ROOT / "rpc/clients/python"))
+    with Throwaway() as node:
+        node.client.create_shards("jobs", ["a"])
+        with spawn([sys.executable, "-c", program, node.workers, *project.example]) as parent:
+            child = int(parent.stdout.readline())
+            try:
+                assert parent.stdout.readline(), "the child works"
+                parent.kill()
+                wait_until(lambda: not next(node.client.watch("g")), 30, "the shard is not freed")
+                assert not is_alive(child)
+            finally:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(child, signal.SIGKILL)
+
+
 def test_example(project):
     with Throwaway() as node:
         with working(project, node) as (worker, watchdog, _):
