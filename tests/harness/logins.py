@@ -157,7 +157,15 @@ def alter_body(upsertions=(), deletions=()):
 
 def alter(connection, upsertions=(), deletions=()):
     """Returns {user: error}."""
+    alter_begin(connection, upsertions, deletions)
+    return alter_end(connection)
+
+
+def alter_begin(connection, upsertions, deletions):
     connection.send(ALTER_USERS, 0, alter_body(upsertions, deletions), is_flexible=True)
+
+
+def alter_end(connection):
     response = connection.receive(is_flexible=True)
 
     def result():

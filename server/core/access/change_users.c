@@ -224,12 +224,41 @@ static void warn_of_acls(struct coordinator *c, struct span user, int32_t *scan_
     }
 }
 
+static bool removes_credentials(const struct change_users_request *request)
+{
+    for (int32_t i = 0; i < request->count; i++) {
+        if (request->changes[i].is_removal) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* check_deletion() counts the users in the state, which does not show a removal in flight. So
+ * removals take turns. Returns true if the request is delayed. */
+static bool waits_for_earlier_removal(struct coordinator *c, struct request *req)
+{
+    if (!c->limits.has_bootstrap_users || !removes_credentials(req->body)) {
+        return false;
+    }
+    bool is_in_flight = c->applied < c->last_user_removal && c->last_user_removal < c->next_number;
+    if (is_in_flight) {
+        read_barrier_then(c, req, ready_decide_again);
+        return true;
+    }
+    c->last_user_removal = c->next_number;
+    return false;
+}
+
 void change_users_handle(struct coordinator *c, struct request *req)
 {
     const struct change_users_request *request = req->body;
     if (request->count > LIMIT_USER_CHANGES) {
         c->counters.limit_changes++;
         request_reject(c, req, KAFKA_INVALID_REQUEST);
+        return;
+    }
+    if (waits_for_earlier_removal(c, req)) {
         return;
     }
 

@@ -113,6 +113,7 @@ struct coordinator {
     struct rejected_commits rejected_commits;
     uint64_t last_commits[256]; /* offsets/offset_commit.c: their sequences, by the group's id */
     uint64_t last_unlinked;     /* topics/shard_parents.c: the number of a proposal */
+    uint64_t last_user_removal; /* access/change_users.c: likewise */
     /* group/consumer/subscription/topic_names.c */
     struct topic_names *topic_names[LIMIT_TOPIC_NAME_COPIES];
     struct scan_queue scan_queue;

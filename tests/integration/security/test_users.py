@@ -274,6 +274,26 @@ class FirstUsers(sasl.SaslTest):
         self.assertEqual(self.outcome("admin", "a:b,c"), FAILED)
         self.assertEqual(self.outcome("admin", "changed"), 0)
 
+    def test_concurrent_requests_leave_the_last_user(self):
+        self.prepare("ann:first\n")
+        self.cluster.start()
+        self.logged_in("ann", "first")
+        clients = [self.connect(listener="PLAINTEXT") for _ in range(3)]
+        logins.set_user(clients[0], "ann", "changed")
+        self.assertEqual(alter(clients[0], [cheap("bob")]), {"bob": 0})
+        for client in clients:
+            describe(client)  # the node has accepted the connection
+
+        # Neither of the requests for ann deletes her by itself. The node reads all three at once.
+        removals = deletion("bob"), deletion("ann"), deletion("ann", SHA_512)
+        self.cluster.kill(1, signal.SIGSTOP)
+        for client, removal in zip(clients, removals, strict=True):
+            logins.alter_begin(client, [], [removal])
+        self.cluster.kill(1, signal.SIGCONT)
+        errors = [error for client in clients for error in logins.alter_end(client).values()]
+        self.assertEqual(sorted(errors), [0, 0, POLICY])
+        self.assertEqual(self.outcome("ann", "first"), FAILED)
+
     def problem(self, *flags):
         return subprocess.run(
             [ROSTERD, "--config", self.cluster.config(1), "--check-config", *flags],
