@@ -1,11 +1,15 @@
 /* The routes of operations/backup.md. GET /v1/backup is the leader's state. Without a majority,
  * GET /node/log says how far a node's log goes, and GET /node/backup is the state at its end.
  * PUT /node/backup gives a backup to a node that waits for it. */
+#include <string.h>
+
 #include "rpc/build.h"
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
 #include "server/backup/backup_job.h"
 #include "server/backup/restore.h"
+#include "server/core/request/access.h"
+#include "server/http/auth/authn.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
 #include "server/http/respond.h"
@@ -145,6 +149,14 @@ void backup_log_respond(struct exchange *exchange, const void *response)
     respond_end_json(exchange, 200);
 }
 
+/* A node without a leader may have missed a revocation in the log, where passwords and ACLs are.
+ * The upload that follows in a recovery needs the same login, since a new node has neither. */
+static bool is_trusted_without_log(const struct exchange *exchange)
+{
+    bool is_super = access_is_super(driver_access(exchange->env->driver), exchange->principal);
+    return is_super && strcmp(authn_method(exchange), "password") != 0;
+}
+
 void backup_salvage_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
@@ -155,6 +167,11 @@ void backup_salvage_respond(struct exchange *exchange, const void *response)
             exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
             "The cluster has a leader, and needs no recovery. rosterctl backup create or GET "
             "/v1/backup creates a backup.");
+    } else if (!is_trusted_without_log(exchange)) {
+        respond_error(exchange, 403, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
+                      "This node has no leader, so its passwords and ACLs may be outdated. Log in "
+                      "with a token or certificate of one of super.users, such as the "
+                      "recovery.token of rosterctl cluster init. http.tokens.file can add one.");
     } else if (!find_end(exchange->server, &term, &index)) {
         respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
                       "This node has no log. Try another node.");

@@ -288,6 +288,19 @@ class Rosterctl(Case):
         with contextlib.suppress(ConnectionRefusedError):
             return self.send("GET", "/livez").status == 200
 
+    def test_a_node_without_a_leader_gives_no_backup_for_a_password_or_an_acl(self):
+        self.begin(3, tokens=["ann"])
+        self.grant(("ann", "alter", "cluster", "kafka-cluster"))
+        for i in set(self.cluster.ids) - {self.node}:
+            self.cluster.kill(i)
+
+        def fetch(who):
+            return self.send("GET", "/node/backup", who=who).status
+
+        self.wait(lambda: fetch(https_api.bearer("root")) == 200, 20, "it still has a leader")
+        self.assertEqual(fetch(https_api.basic("root")), 403)
+        self.assertEqual(fetch(https_api.bearer("ann")), 403)
+
     def test_a_recovery_takes_the_token_of_a_super_user(self):
         self.begin(3, tokens=["ann"])
         self.grant(("ann", "alter", "cluster", "kafka-cluster"), ("bob", "create", "topic", "t"))
