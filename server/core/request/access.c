@@ -157,6 +157,43 @@ static bool is_delegated(const struct access *access,
     return resource == ACL_GROUP;
 }
 
+/* Whether it is a group of workers that has started one of Roster's own topics. O(topics). */
+static bool is_own_workers_group(const struct state *state, struct span name)
+{
+    const struct group_slot *slot = state_group(state, name);
+    if (slot == NULL || !slot->committed->had_workers) {
+        return false;
+    }
+    const struct range_set *started = &group_shards_of(slot->committed)->started;
+    for (int32_t i = 0; i < started->count; i++) {
+        const struct topic *topic = state_topic_by_id(state, started->ranges[i].topic);
+        if (topic != NULL && !topic->is_upstream) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether Roster's ACLs withhold an operation on which Kafka decides. Group names are shared, so a
+ * wildcard in Kafka also covers groups that Kafka's admins have never seen. To delete those, a user
+ * needs both permissions. */
+static bool is_withheld(const struct access *access,
+                        struct principal *principal,
+                        enum acl_operation operation,
+                        enum acl_resource resource,
+                        struct span name)
+{
+    if (bypasses_acls(access, principal)) {
+        return false;
+    }
+    int32_t bit = 1 << operation;
+    bool deletes_group = resource == ACL_GROUP && operation == ACL_DELETE;
+    if (deletes_group && is_own_workers_group(access->state, name)) {
+        return (granted(access, principal, resource, name) & bit) == 0;
+    }
+    return (permissions_of(acls_of(access->state), principal, resource, name).denied & bit) != 0;
+}
+
 enum access_decision access_decide(const struct access *access,
                                    struct principal *principal,
                                    enum acl_operation operation,
@@ -170,12 +207,8 @@ enum access_decision access_decide(const struct access *access,
     }
 
     /* R33 (no wider access): Roster's ACLs can deny, but only Kafka can allow. */
-    if (!bypasses_acls(access, principal)) {
-        struct acl_permissions permissions =
-            permissions_of(acls_of(access->state), principal, resource, name);
-        if ((permissions.denied & bit) != 0) {
-            return ACCESS_DENIED;
-        }
+    if (is_withheld(access, principal, operation, resource, name)) {
+        return ACCESS_DENIED;
     }
     struct principal_delegate *delegate = principal->delegate;
     if (delegate == NULL) {
@@ -213,7 +246,8 @@ bool access_check(const struct access *access,
             .resource = resource,
             .name = name,
             .rule = acls_find_deny(acls_of(access->state), &query, operation),
-            .is_upstream = is_delegated(access, principal, operation, resource, name),
+            .is_upstream = is_delegated(access, principal, operation, resource, name) &&
+                           !is_withheld(access, principal, operation, resource, name),
         };
         access->denied(access->ctx, &denial);
     }

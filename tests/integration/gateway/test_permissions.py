@@ -8,7 +8,7 @@ import time
 import unittest
 import urllib.request
 
-from tests.harness import logins
+from tests.harness import logins, worker_api
 from tests.harness.acls import CLUSTER, DELETE, DESCRIBE, GROUP, READ, RULES, TOPIC
 from tests.harness.apis import call, receive, send
 from tests.harness.fake_kafka import (
@@ -26,7 +26,7 @@ from tests.harness.programs import ROSTERD
 from tests.harness.timing import wait_until
 from tests.integration.gateway.test_routing import SHARE_HEARTBEAT, describe, heartbeat
 
-KAFKA_PORT, NODE_PORT = 31540, 31545
+KAFKA_PORT, NODE_PORT, WORKERS_PORT = 31540, 31545, 31570
 LOADING, NOT_AVAILABLE, UNSUPPORTED_VERSION = 14, 15, 35
 
 
@@ -50,7 +50,9 @@ class Case(unittest.TestCase):
                 ROSTERD,
                 NODE_PORT,
                 protocol="SASL_PLAINTEXT",
+                workers_base=WORKERS_PORT,
                 settings={
+                    "workers.security.protocol": "PLAINTEXT",
                     "gateway.security.protocol": "SASL_PLAINTEXT",
                     "gateway.sasl.username": "root",
                     "gateway.sasl.password": "x",
@@ -189,6 +191,22 @@ class Decisions(Case):
         self.assertEqual(self.commit("own", "closed"), [0, TOPIC_DENIED])
         self.http("acls", user="kafka:admin", deny=["read"], groups=[self.group])
         self.assertEqual(self.heartbeat(), GROUP_DENIED)
+
+    def test_deleting_workers_of_rosters_topics_needs_both_permissions(self):
+        def delete(user):
+            response = call(self.log_in(user), "DeleteGroups", 2, groups_names=[self.group])
+            return response["results"][0]["error_code"]
+
+        self.http("topics", topic="crawl", partition_count=1)
+        worker = worker_api.Member(self.node, self.group, topics=["crawl"])
+        wait_until(lambda: worker.send_heartbeat() and worker.shards, 20, "it gets no shard")
+        worker.leave()
+        asked = len(self.kafka.calls("DeleteGroups"))
+        self.assertEqual(delete("root"), GROUP_DENIED)
+        self.assertEqual(len(self.kafka.calls("DeleteGroups")), asked)
+        for user in "kafka:admin", "kafka:root":
+            self.http("acls", user=user, allow=["delete"], groups=[self.group])
+        self.assertEqual((delete("admin"), delete("root")), (GROUP_DENIED, 0))
 
     def test_a_share_member_needs_upstream_permission_and_no_deny_rule(self):
         self.http("acls", user="kafka:root", deny=["all"], groups=[self.group])
