@@ -206,6 +206,7 @@ static const char *read_offset(const struct items *items, struct worker_offset *
         .time_ms = time == NULL ? -1 : yyjson_get_sint(time),
         .text = copy_optional_text(items->exchange, text),
         .is_cron_status = is_cron_status,
+        .clock_ms = is_cron_status ? clock_wall_ms() : 0,
     };
     return NULL;
 }

@@ -47,6 +47,8 @@ static const struct {
                             REMEDY_COMMIT_QUOTA, false},
     [COMMIT_FAULT_LOWER_OFFSET] = {"commits a lower offset", REMEDY_LOWER_COMMIT, REMEDY_LOWER_SAVE,
                                    false},
+    [COMMIT_FAULT_CLOCK_AHEAD] = {"has a clock that is ahead of the cluster's", REMEDY_CLOCK_AHEAD,
+                                  REMEDY_CLOCK_AHEAD, false},
     [COMMIT_FAULT_LATE] = {"commits after it has lost its membership", REMEDY_LATE_COMMIT,
                            REMEDY_LATE_SAVE, false},
     [COMMIT_FAULT_STALE] = {"commits with a stale generation or epoch", REMEDY_STALE_COMMIT,

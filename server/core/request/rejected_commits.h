@@ -17,8 +17,9 @@ enum commit_fault {
     COMMIT_FAULT_TOO_LARGE,
     COMMIT_FAULT_QUOTA,
     COMMIT_FAULT_LOWER_OFFSET,
-    COMMIT_FAULT_LATE,  /* the client has lost its membership */
-    COMMIT_FAULT_STALE, /* the generation or member epoch is not the current one */
+    COMMIT_FAULT_CLOCK_AHEAD, /* a cron job's time is in the future */
+    COMMIT_FAULT_LATE,        /* the client has lost its membership */
+    COMMIT_FAULT_STALE,       /* the generation or member epoch is not the current one */
     COMMIT_FAULT_UNKNOWN_SHARD,
     COMMIT_FAULT_NOT_OWNER,
     COMMIT_FAULT_NOT_MEMBER, /* it names no member, although the group has some */

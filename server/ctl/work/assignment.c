@@ -245,6 +245,13 @@ static void drop_offset(struct work_task *task, const char *reason)
     task->worker->has_lost_offset |= task->worker->is_stopping;
 }
 
+/* The text is that of core/group/worker/worker_offsets.c. */
+static bool is_clock_rejected(const json_t *error)
+{
+    const char *prefix = "The worker's clock";
+    return json_is_string(error) && strncmp(json_string_value(error), prefix, strlen(prefix)) == 0;
+}
+
 static void handle_commit_result(struct work_task *task, const json_t *error)
 {
     struct log_sentence reason;
@@ -269,7 +276,11 @@ static void handle_commit_result(struct work_task *task, const json_t *error)
     bool may_drop_text = task->worker->options.schedule != NULL && task->releases == 0;
     bool may_run_again = is_assigned(task) && !task->worker->is_stopping;
     bool is_text_too_long = (int64_t)task->metadata.len > task->worker->text_max_bytes;
-    if (is_text_too_long && may_drop_text) {
+    if (is_clock_rejected(error)) {
+        log_limited(&error_log, LOG_LEVEL_ERROR, "run_rejected shard=%s reason=\"%s\"", task->shard,
+                    reason.bytes);
+        cron_job_fall_back(task, message, clock_boottime_ms());
+    } else if (is_text_too_long && may_drop_text) {
         log_limited(&error_log, LOG_LEVEL_WARN, "text_dropped shard=%s reason=\"%s\"", task->shard,
                     reason.bytes);
         task_report(task, task->offset, SPAN_EMPTY);

@@ -8,7 +8,7 @@
 #include "server/ctl/work/worker.h"
 #include "server/system/log/log.h"
 
-enum { SECOND_MS = 1000, SCHEDULE_BYTES = 256, TEXT_BYTES = 512 };
+enum { SECOND_MS = 1000, SCHEDULE_BYTES = 256 };
 
 struct date {
     char text[32];
@@ -24,11 +24,11 @@ static struct date date_of(int64_t time_s)
     return date;
 }
 
-static void copy_text(const struct work_task *task, char text[TEXT_BYTES])
+static void copy_text(const struct work_task *task, char text[CRON_JOB_TEXT_BYTES])
 {
-    memset(text, 0, TEXT_BYTES);
+    memset(text, 0, CRON_JOB_TEXT_BYTES);
     if (task->metadata.len > 0) {
-        memcpy(text, task->metadata.data, min(task->metadata.len, TEXT_BYTES - 1));
+        memcpy(text, task->metadata.data, min(task->metadata.len, CRON_JOB_TEXT_BYTES - 1));
     }
 }
 
@@ -60,9 +60,9 @@ static int64_t offset_of(const struct work_task *task, int64_t time_s, enum cron
 }
 
 /* Appends the result of the task's previous run, if it had one. */
-static void append_previous(const struct work_task *task, char text[TEXT_BYTES])
+static void append_previous(const struct work_task *task, char text[CRON_JOB_TEXT_BYTES])
 {
-    char old_text[TEXT_BYTES];
+    char old_text[CRON_JOB_TEXT_BYTES];
     char result[24];
     copy_text(task, old_text);
     bool has_result = sscanf(old_text, "%*s %23s", result) == 1;
@@ -70,8 +70,42 @@ static void append_previous(const struct work_task *task, char text[TEXT_BYTES])
         return;
     }
     size_t len = strlen(text);
-    snprintf(text + len, TEXT_BYTES - len, " previous=%s",
+    snprintf(text + len, CRON_JOB_TEXT_BYTES - len, " previous=%s",
              strcmp(result, "begun") == 0 ? "interrupted" : result);
+}
+
+/* Whether the job has gone on to a later time, and the leader has not accepted that yet. */
+static bool is_time_unsaved(const struct work_task *task)
+{
+    return task->job.fallback.report > task->saved;
+}
+
+static void keep_fallback(struct work_task *task)
+{
+    struct cron_fallback *fallback = &task->job.fallback;
+    fallback->report = task->reported + 1;
+    fallback->offset = task->offset;
+    fallback->next_s = task->job.next_s;
+    copy_text(task, fallback->text);
+}
+
+void cron_job_fall_back(struct work_task *task, struct span reason, int64_t now_ms)
+{
+    if (!is_time_unsaved(task)) {
+        return;
+    }
+    struct cron_fallback *fallback = &task->job.fallback;
+    fallback->report = 0;
+    task->has_run = false;
+    task->job.next_s = fallback->next_s;
+    task->offset = fallback->offset;
+    /* The later time may have overwritten the previous run's result before that was sent. */
+    task_report(task, fallback->offset, span_from_cstr(fallback->text));
+
+    failures_note_line(&task->failures, reason);
+    failures_add(&task->failures, "run rejected");
+    task->worker->stats.failures++;
+    task->restart_at_ms = now_ms + backoff_next(&task->restarts);
 }
 
 /* Reports the offset and the text for the run at [time_s], and schedules the next run. */
@@ -80,11 +114,14 @@ static void record_run(struct work_task *task,
                        enum cron_stage stage,
                        const char *result)
 {
+    if (time_s > cron_job_time_s(task)) {
+        keep_fallback(task);
+    }
     if (task->job.next_s <= time_s) {
         task->job.next_s = cron_after(&task->worker->options.cron, time_s);
     }
 
-    char text[TEXT_BYTES];
+    char text[CRON_JOB_TEXT_BYTES];
     snprintf(text, sizeof text, "%s %s next=%s", date_of(time_s).text, result,
              date_of(task->job.next_s).text);
     if (stage == CRON_STAGE_BEGUN) {
@@ -169,7 +206,7 @@ static enum cron_stage stage_of(const struct work_task *task)
 {
     bool is_repeat = task->offset % SECOND_MS > CRON_STAGE_OVER;
     if (is_repeat) {
-        char text[TEXT_BYTES];
+        char text[CRON_JOB_TEXT_BYTES];
         struct stored_run stored;
         copy_text(task, text);
         if (!parse_text(text, &stored)) {
@@ -189,7 +226,7 @@ static bool has_schedule(const char *text, const char *schedule)
 static void load_state(struct work_task *task, int64_t now_s)
 {
     const struct options *options = &task->worker->options;
-    char text[TEXT_BYTES];
+    char text[CRON_JOB_TEXT_BYTES];
     struct stored_run stored = {0};
     copy_text(task, text);
     bool is_valid = parse_text(text, &stored);
@@ -279,7 +316,9 @@ int64_t cron_job_wait_ms(struct work_task *task, int64_t wall_ms)
     if (!task->has_run && stage_of(task) == CRON_STAGE_REQUESTED) {
         begin_repeat(task);
     }
-    if (!task->has_run && now_s >= task->job.next_s) {
+    /* The job takes one step ahead at a time, so that its fallback is a time that was accepted. */
+    bool is_due = now_s >= task->job.next_s;
+    if (!task->has_run && is_due && !is_time_unsaved(task)) {
         begin_run(task, now_s);
     }
     if (task->job.next_s != old_next_s) {

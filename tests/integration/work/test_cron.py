@@ -272,3 +272,29 @@ class Cron(fixtures.WorkTest):
         self.assertNotIn("started", worker.log())
         self.coordinator.rejection = None
         self.assertEqual(self.runs(worker), PAST[-1:])
+
+    def reject_clock(self, offset):
+        self.coordinator.rejection = (
+            "The worker's clock is more than five minutes ahead of the cluster's."
+        )
+        worker = self.job(offset)
+        worker.wait_log("run_rejected")
+
+        def failures():
+            beats = self.coordinator.of("heartbeat")
+            return [beat.body["failures"]["jobs/0"] for beat in beats if beat.body.get("failures")]
+
+        self.wait(lambda: any(at["count"] >= 2 for at in failures()), "it does not keep failing")
+        self.assertIn("clock", failures()[0]["last_error"])
+        self.assertNotIn("started", worker.log())
+        reports = [beat.body.get("offsets", {}) for beat in self.coordinator.of("heartbeat")]
+        self.assertIn(offset, [at["offset"] for report in reports for at in report.values()])
+        self.coordinator.rejection = None
+        return worker
+
+    def test_a_run_that_is_rejected_for_its_time_fails_and_is_taken_back(self):
+        worker = self.reject_clock(PAST[-2] * 1000 + OVER)
+        self.assertEqual(self.runs(worker), PAST[-1:])
+
+    def test_so_is_the_time_of_a_new_job(self):
+        self.assertEqual(self.runs(self.reject_clock(0)), [])

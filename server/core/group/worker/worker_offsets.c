@@ -12,6 +12,9 @@
 #include "server/core/state/state_size.h"
 #include "server/core/state/topic/lineage.h"
 
+/* How far the time of a cron job's run may be ahead of the cluster's clock. */
+enum { CRON_AHEAD_MS_MAX = 5 * 60 * 1000 };
+
 struct collector {
     struct worker_heartbeat *hb;
     struct record_worker_heartbeat *record;
@@ -37,6 +40,10 @@ static const struct reason over_quota = {
     "leader's log names the limit."};
 static const struct reason lower_offset = {COMMIT_FAULT_LOWER_OFFSET,
                                            "The offset is below the stored one."};
+/* `rosterctl work` recognizes the beginning of this text (ctl/work/assignment.c). */
+static const struct reason clock_ahead = {
+    COMMIT_FAULT_CLOCK_AHEAD,
+    "The worker's clock is more than five minutes ahead of the cluster's."};
 static const struct reason not_held = {
     COMMIT_FAULT_NOT_OWNER, "The member does not hold the shard under this owner epoch."};
 static const struct reason not_found = {COMMIT_FAULT_UNKNOWN_SHARD, "Shard not found."};
@@ -139,6 +146,24 @@ static bool is_stored(const struct worker_heartbeat *hb,
            offset_row_kind(row) == position_kind_after_save(hb->group, topic, progress);
 }
 
+/* The offset of a cron job is the Unix time of its last run, in milliseconds. If a time in the
+ * future were stored, no worker would run the job until then. */
+static bool is_run_in_future(const struct coordinator *c,
+                             const struct offset_row *row,
+                             const struct worker_offset *entry)
+{
+    if (!entry->is_cron_status) {
+        return false;
+    }
+    /* One node's clock is as likely to be wrong as the worker's, and must not stop all jobs. */
+    bool do_nodes_agree = !c->is_alone && c->wall_ms >= 0;
+    /* A run that is stored already may still end, or be repeated. */
+    bool is_new_run = entry->offset / 1000 > stored_offset(row) / 1000;
+    /* The clock for expiry never follows a jump ahead, and the system's may have jumped back. */
+    int64_t now_ms = max(c->wall_ms, entry->clock_ms);
+    return do_nodes_agree && is_new_run && entry->offset > now_ms + CRON_AHEAD_MS_MAX;
+}
+
 /* Returns the start of an entry for the shard, which the worker holds. */
 static struct record_worker_offset entry_for(struct shard_id id, int64_t owner_epoch)
 {
@@ -161,6 +186,9 @@ static const struct reason *add_offset(struct collector *collector,
      * raised the offset to the shard's end, and a retry of that heartbeat must not seem to fail. */
     if (entry->offset < stored_offset(row)) {
         return offset_row_is_finished(row) ? NULL : &lower_offset;
+    }
+    if (is_run_in_future(hb->c, row, entry)) {
+        return &clock_ahead;
     }
 
     struct position position = reported_position(hb, id, row, entry);

@@ -234,9 +234,11 @@ static void report(struct sim *sim, struct worker *worker, struct worker_heartbe
         }
         if (owned_shard->epoch != 0 && owned_shard->offset >= 0) {
             request->offsets[request->offsets_count++] =
-                (struct worker_offset){worker_set_shard(s), owned_shard->epoch,
-                                       owned_shard->offset, -1,
-                                       SPAN_EMPTY,          false};
+                (struct worker_offset){.shard = worker_set_shard(s),
+                                       .owner_epoch = owned_shard->epoch,
+                                       .offset = owned_shard->offset,
+                                       .time_ms = -1,
+                                       .text = SPAN_EMPTY};
         }
         if ((worker->preparing >> s & 1) != 0 && is_busy) {
             request->ready[request->ready_count++] = worker_set_shard(s);
