@@ -31,6 +31,7 @@ add_executable(rosterctl
     cli/time_limit.c
     client/attempt.c
     client/client.c
+    client/parallel.c
     client/port_probe.c
     client/probe.c
     client/retry.c

@@ -50,7 +50,7 @@ struct client {
     bool has_reached_node; /* any node has responded since client_reset_probes() */
     char message[ATTEMPT_MESSAGE_BYTES];  /* why the request has not succeeded yet */
     char reported[ATTEMPT_MESSAGE_BYTES]; /* the last one that client_probe_at() has printed */
-    char code[64];                        /* the admin API's name for that error */
+    char code[CLIENT_CODE_BYTES];         /* the admin API's name for that error */
     curl_off_t shown_percent;             /* of a transfer; -1: no progress is shown */
     char error[CURL_ERROR_SIZE];
 };

@@ -54,7 +54,8 @@ void client_free(struct client *client)
 struct client *client_fork(const struct client *client)
 {
     struct client *copy = memory_new(sizeof *copy);
-    *copy = (struct client){.nodes = client->nodes, .timeout_ms = client->timeout_ms};
+    *copy =
+        (struct client){.nodes = client->nodes, .at = client->at, .timeout_ms = client->timeout_ms};
     ensure(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
     copy->curl = curl_easy_init();
     ensure(copy->curl != NULL);
@@ -335,8 +336,16 @@ enum ctl_status client_visit_pages(struct client *client,
                                    const char *path,
                                    struct client_visitor visitor)
 {
+    return client_visit_pages_ignoring(client, path, NULL, visitor);
+}
+
+enum ctl_status client_visit_pages_ignoring(struct client *client,
+                                            const char *path,
+                                            const char *code,
+                                            struct client_visitor visitor)
+{
     bool is_complete;
-    return visit_pages(client, path, NULL, visitor, &is_complete);
+    return visit_pages(client, path, code, visitor, &is_complete);
 }
 
 struct joined_pages {

@@ -20,6 +20,7 @@
 enum {
     CLIENT_PORT = 9094,
     CLIENT_TIMEOUT_MS = 15000,
+    CLIENT_CODE_BYTES = 64,  /* of the name of an error */
     CLIENT_PROBES_MS = 7000, /* longer than a node takes to detect a dead peer */
 };
 
@@ -142,6 +143,12 @@ struct client_visitor {
 enum ctl_status client_visit_pages(struct client *client,
                                    const char *path,
                                    struct client_visitor visitor);
+
+/* The same, with [code] as for client_request_ignoring(). */
+enum ctl_status client_visit_pages_ignoring(struct client *client,
+                                            const char *path,
+                                            const char *code,
+                                            struct client_visitor visitor);
 
 /* Returns [before], [segment] with percent-encoding, and [after]. The caller frees the text. */
 char *client_path(const char *before, const char *segment, const char *after);

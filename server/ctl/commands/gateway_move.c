@@ -1,18 +1,17 @@
-/* rosterctl gateway move. The server moves one group per request, and the client blocks, so several
- * groups are moved by a pool of threads, each with its own client. */
+/* rosterctl gateway move. The server moves one group per request, so several groups are moved in
+ * parallel. */
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "server/core/limits.h"
 #include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
-#include "server/ctl/client/client.h"
+#include "server/ctl/client/parallel.h"
 
 enum {
     MOVE_TIMEOUT_MS = 120000, /* above the default of gateway.move.timeout.ms */
@@ -162,17 +161,10 @@ struct batch {
     int name_width;
 
     pthread_mutex_t mutex; /* for the rest, and for standard output */
-    size_t taken_count;
     size_t totals[RESULTS];
     /* CTL_OK until the cluster is found unreachable, or --bootstrap wrong. No move starts after
      * that, since each would only wait for its own timeout. */
     enum ctl_status failure;
-};
-
-struct mover {
-    struct batch *batch;
-    struct client *client;
-    pthread_t thread;
 };
 
 /* An error may have several lines, but a group gets only one. */
@@ -230,43 +222,23 @@ static enum ctl_status run_move(const struct ctl *ctl, struct client *client, st
     return status;
 }
 
-static void *run_mover(void *arg)
+static void take_move(void *ctx, struct client *client, size_t index)
 {
-    struct mover *mover = arg;
-    struct batch *batch = mover->batch;
-    ctl_errors_as_json(); /* collects this thread's errors, for the line of their group */
+    struct batch *batch = ctx;
+    struct move *move = &batch->moves[index];
     pthread_mutex_lock(&batch->mutex);
-    while (batch->taken_count < batch->count) {
-        struct move *move = &batch->moves[batch->taken_count++];
-        bool may_start = batch->failure == CTL_OK && !time_limit_has_passed();
-        if (move->result == NOT_STARTED && may_start) {
-            pthread_mutex_unlock(&batch->mutex);
-            enum ctl_status status = run_move(batch->ctl, mover->client, move);
-            pthread_mutex_lock(&batch->mutex);
-            if (move->result == NOT_STARTED) {
-                batch->failure = status;
-            }
+    bool may_start = batch->failure == CTL_OK && !time_limit_has_passed();
+    if (move->result == NOT_STARTED && may_start) {
+        pthread_mutex_unlock(&batch->mutex);
+        enum ctl_status status = run_move(batch->ctl, client, move);
+        pthread_mutex_lock(&batch->mutex);
+        if (move->result == NOT_STARTED) {
+            batch->failure = status;
         }
-        batch->totals[move->result]++;
-        print_line(batch, move->group, RESULT_NAMES[move->result],
-                   json_string_value(move->message));
     }
+    batch->totals[move->result]++;
+    print_line(batch, move->group, RESULT_NAMES[move->result], json_string_value(move->message));
     pthread_mutex_unlock(&batch->mutex);
-    return NULL;
-}
-
-static void run_movers(struct batch *batch)
-{
-    struct mover movers[LIMIT_CONCURRENT_MOVES];
-    size_t count = min(batch->count, (size_t)LIMIT_CONCURRENT_MOVES);
-    for (size_t i = 0; i < count; i++) {
-        movers[i] = (struct mover){.batch = batch, .client = client_fork(batch->ctl->client)};
-        ensure(pthread_create(&movers[i].thread, NULL, run_mover, &movers[i]) == 0);
-    }
-    for (size_t i = 0; i < count; i++) {
-        ensure(pthread_join(movers[i].thread, NULL) == 0);
-        client_join(batch->ctl->client, movers[i].client);
-    }
 }
 
 static void print_json(const struct batch *batch)
@@ -341,7 +313,8 @@ static enum ctl_status move_selected(const struct ctl *ctl, json_t *selection)
     qsort(batch.moves, batch.count, sizeof *batch.moves, compare_names);
 
     print_line(&batch, "GROUP", "RESULT", "DETAIL");
-    run_movers(&batch);
+    parallel_run(ctl->client,
+                 (struct parallel_jobs){batch.count, LIMIT_CONCURRENT_MOVES, take_move, &batch});
     if (ctl->is_json) {
         print_json(&batch);
     } else {

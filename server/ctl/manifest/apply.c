@@ -1,10 +1,11 @@
 /* rosterctl apply. Only differences are sent, so an unchanged manifest writes nothing. */
 #include <stdlib.h>
 
+#include "rpc/base/buf.h"
 #include "rpc/base/memory.h"
 #include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/terminal.h"
-#include "server/ctl/client/client.h"
+#include "server/ctl/client/parallel.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/group_set.h"
 #include "server/ctl/commands/named_shards.h"
@@ -16,12 +17,21 @@ struct run {
     struct manifest file, cluster;
     json_t *changes;
     enum ctl_status status; /* after a failure, nothing is sent or reported */
+
+    /* The requests of one section are queued, and then sent together. */
+    struct buf requests; /* of struct parallel_request */
+    struct buf purposes; /* of struct purpose, one for each request */
 };
 
 /* [declared] and [current] are the entries of the file and the cluster; NULL: it has none. */
 struct entry {
     const char *kind, *name;
     json_t *declared, *current;
+};
+
+struct purpose {
+    struct entry entry;
+    json_t *changes; /* to report when the request has succeeded */
 };
 
 static void warn(const struct run *run, struct entry entry, const char *message)
@@ -46,50 +56,115 @@ static bool may_send(const struct run *run)
     return run->status == CTL_OK && !run->ctl->apply.is_dry_run;
 }
 
-/* Takes ownership of [path] and [body]. */
-static void submit(struct run *run, const char *method, char *path, json_t *body)
+static void print_change(const json_t *change)
 {
-    json_t *response = NULL;
-    if (may_send(run)) {
-        run->status = client_request(run->ctl->client, method, path, body, &response);
-    }
-    json_decref(response);
-    json_decref(body);
-    free(path);
-}
-
-static void print_change(struct entry entry,
-                         const char *field,
-                         const json_t *from,
-                         const json_t *to)
-{
+    const char *kind = ctl_text(change, "kind");
+    const char *name = ctl_text(change, "name");
+    const char *field = ctl_text(change, "field");
+    const json_t *from = json_object_get(change, "from");
+    const json_t *to = json_object_get(change, "to");
     json_t *before = manifest_format(from);
     json_t *after = manifest_format(to);
-    if (from == NULL) {
-        terminal_print("+ %s %s %s: %s\n", entry.kind, entry.name, field, json_string_value(after));
-    } else if (to == NULL) {
-        terminal_print("- %s %s %s: %s\n", entry.kind, entry.name, field,
-                       json_string_value(before));
+    if (json_is_null(from)) {
+        terminal_print("+ %s %s %s: %s\n", kind, name, field, json_string_value(after));
+    } else if (json_is_null(to)) {
+        terminal_print("- %s %s %s: %s\n", kind, name, field, json_string_value(before));
     } else {
-        terminal_print("~ %s %s %s: %s -> %s\n", entry.kind, entry.name, field,
-                       json_string_value(before), json_string_value(after));
+        terminal_print("~ %s %s %s: %s -> %s\n", kind, name, field, json_string_value(before),
+                       json_string_value(after));
     }
     json_decref(before);
     json_decref(after);
 }
 
 /* [from] is NULL for an addition, and [to] for a removal. */
+static json_t *change_new(struct entry entry, const char *field, json_t *from, json_t *to)
+{
+    return json_pack("{ss ss ss sO? sO?}", "kind", entry.kind, "name", entry.name, "field", field,
+                     "from", from, "to", to);
+}
+
+static void report_change(struct run *run, json_t *change)
+{
+    json_array_append(run->changes, change);
+    if (!run->ctl->is_json) {
+        print_change(change);
+    }
+}
+
 static void report(struct run *run, struct entry entry, const char *field, json_t *from, json_t *to)
 {
-    if (run->status != CTL_OK) {
+    if (run->status == CTL_OK) {
+        json_t *change = change_new(entry, field, from, to);
+        report_change(run, change);
+        json_decref(change);
+    }
+}
+
+static void report_all(struct run *run, const json_t *changes)
+{
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        report_change(run, json_array_get(changes, i));
+    }
+}
+
+/* Takes ownership of the request's path and body, and of [changes]. */
+static void enqueue(struct run *run,
+                    struct entry entry,
+                    struct parallel_request request,
+                    json_t *changes)
+{
+    buf_append(&run->requests, &request, sizeof request);
+    buf_append(&run->purposes, &(struct purpose){entry, changes}, sizeof(struct purpose));
+}
+
+/* Like enqueue(), but a dry run only reports the changes. */
+static void submit(struct run *run,
+                   struct entry entry,
+                   struct parallel_request request,
+                   json_t *changes)
+{
+    if (may_send(run)) {
+        enqueue(run, entry, request, changes);
         return;
     }
-    json_array_append_new(run->changes,
-                          json_pack("{ss ss ss sO? sO?}", "kind", entry.kind, "name", entry.name,
-                                    "field", field, "from", from, "to", to));
-    if (!run->ctl->is_json) {
-        print_change(entry, field, from, to);
+    if (run->status == CTL_OK) {
+        report_all(run, changes);
     }
+    json_decref(changes);
+    json_decref(request.body);
+    free(request.path);
+}
+
+/* Sends the queue. Reports all changes that were made, and then the first failure. */
+static void flush(struct run *run)
+{
+    struct parallel_request *requests = (void *)run->requests.data;
+    const struct purpose *purposes = (void *)run->purposes.data;
+    size_t count = run->requests.len / sizeof *requests;
+    parallel_send(run->ctl->client, requests, count);
+    for (size_t i = 0; i < count; i++) {
+        if (requests[i].is_sent && requests[i].status == CTL_OK) {
+            report_all(run, purposes[i].changes);
+        }
+    }
+
+    for (size_t i = 0; i < count; i++) {
+        /* Any other status would promise that this request has changed nothing. */
+        bool is_first_unknown = requests[i].status == CTL_UNKNOWN && run->status != CTL_UNKNOWN;
+        bool is_first_failure = requests[i].status != CTL_OK && run->status == CTL_OK;
+        if (is_first_failure || is_first_unknown) {
+            run->status = requests[i].status;
+            parallel_report(&requests[i]);
+            locate_failure(run, purposes[i].entry);
+        }
+        json_decref(requests[i].error);
+        json_decref(requests[i].body);
+        free(requests[i].path);
+        json_decref(purposes[i].changes);
+    }
+    buf_close(&run->requests);
+    buf_close(&run->purposes);
 }
 
 /* Returns a new array with the items of [a] that are not in [b]. */
@@ -150,28 +225,25 @@ static json_t *changed_values(const struct run *run, struct entry entry)
     return changed;
 }
 
-static void submit_values(struct run *run, struct entry entry, json_t *changed)
+static struct parallel_request request_of_values(struct entry entry, json_t *changed)
 {
     const json_t *either = entry.declared != NULL ? entry.declared : entry.current;
     json_t *entity = json_object_get(either, "entity");
+    struct parallel_request request = {.method = "PATCH", .body = json_deep_copy(changed)};
     bool is_quota = entity != NULL;
     if (is_quota) {
-        json_t *body = json_copy(entity);
-        json_object_update(body, changed);
-        submit(run, "PATCH", memory_strdup("/v1/quotas"), body);
+        json_object_update(request.body, entity);
+        request.path = memory_strdup("/v1/quotas");
     } else {
-        submit(run, "PATCH", client_path("/v1/groups/", entry.name, "/settings"),
-               json_incref(changed));
+        request.path = client_path("/v1/groups/", entry.name, "/settings");
     }
+    return request;
 }
 
 static void apply_values(struct run *run, struct entry entry)
 {
     json_t *changed = changed_values(run, entry);
-    if (json_object_size(changed) > 0) {
-        submit_values(run, entry, changed);
-    }
-
+    json_t *changes = json_array();
     const char *field;
     json_t *value;
     json_t *current = json_object_get(entry.current, "values");
@@ -179,42 +251,59 @@ static void apply_values(struct run *run, struct entry entry)
     {
         json_t *from = manifest_value(field, json_object_get(current, field));
         json_t *to = manifest_value(field, value);
-        report(run, entry, manifest_key(field), from, to);
+        json_array_append_new(changes, change_new(entry, manifest_key(field), from, to));
         json_decref(from);
         json_decref(to);
     }
+    if (json_object_size(changed) > 0) {
+        submit(run, entry, request_of_values(entry, changed), json_incref(changes));
+    }
+    json_decref(changes);
     json_decref(changed);
 }
 
 /* Valid values depend on the nodes' configuration. A dry run also works for a read-only user. */
 static void check_group(struct run *run, struct entry entry)
 {
-    json_t *response = NULL;
-    json_t *body = changed_values(run, entry);
-    char *path = client_path("/v1/groups/", entry.name, "/settings");
-    if (json_object_size(body) > 0) {
-        json_object_set_new(body, "dry_run", json_true());
-        run->status = client_request_ignoring(
-            run->ctl->client, "PATCH", path, body,
-            run->ctl->apply.is_dry_run ? "GROUP_AUTHORIZATION_FAILED" : NULL, &response);
+    json_t *changed = changed_values(run, entry);
+    if (json_object_size(changed) > 0) {
+        struct parallel_request request = request_of_values(entry, changed);
+        json_object_set_new(request.body, "dry_run", json_true());
+        request.ignored_code = run->ctl->apply.is_dry_run ? "GROUP_AUTHORIZATION_FAILED" : NULL;
+        enqueue(run, entry, request, NULL);
     }
-    json_decref(response);
-    json_decref(body);
-    free(path);
+    json_decref(changed);
 }
 
-static void apply_group(struct run *run, struct entry entry)
+/* A node that does not respond may have one. */
+static bool may_have_gateway(struct client *client)
 {
-    apply_values(run, entry);
-    json_t *group = json_incref(entry.current);
-    if (group == NULL && may_send(run)) {
-        /* The group was not in the cluster's list, so its coordinator is not known yet. */
-        char *path = client_path("/v1/groups/", entry.name, "?limit=1");
-        group = client_probe(run->ctl->client, path);
-        free(path);
+    json_t *cluster = client_probe(client, "/v1/cluster");
+    bool is_off =
+        json_is_false(json_object_get(json_object_get(cluster, "own"), "gateway_enabled"));
+    json_decref(cluster);
+    return !is_off;
+}
+
+static void warn_of_kafkas_groups(const struct run *run)
+{
+    bool has_new_groups =
+        json_object_size(run->file.groups) > json_object_size(run->cluster.groups);
+    /* Those were not in the cluster's list, so their coordinator is not known yet. */
+    bool asks = has_new_groups && may_send(run) && may_have_gateway(run->ctl->client);
+    const char *name;
+    json_t *declared;
+    json_object_foreach(run->file.groups, name, declared)
+    {
+        json_t *group = json_incref(json_object_get(run->cluster.groups, name));
+        if (group == NULL && asks) {
+            char *path = client_path("/v1/groups/", name, "?limit=1");
+            group = client_probe(run->ctl->client, path);
+            free(path);
+        }
+        group_members_warn_of_kafka(group, name, GROUP_SET_NO_EFFECT);
+        json_decref(group);
     }
-    group_members_warn_of_kafka(group, entry.name, GROUP_SET_NO_EFFECT);
-    json_decref(group);
 }
 
 static void apply_quota(struct run *run, struct entry entry)
@@ -247,6 +336,7 @@ static void check_topic(struct run *run, struct entry entry)
         ctl_error("topic %s has named shards; declare its shards", entry.name);
     }
     run->status = CTL_REJECTED;
+    locate_failure(run, entry);
 }
 
 /* Creates or reweights the shards [names], which all have the same declared weight. */
@@ -255,9 +345,11 @@ static void apply_batch(struct run *run, struct entry entry, json_t *names)
     int64_t count = 0;
     json_t *weight = json_object_get(json_object_get(entry.declared, "shards"),
                                      json_string_value(json_array_get(names, 0)));
+    flush(run); /* so that the changes are reported in the order of the file */
     if (may_send(run)) {
         run->status = named_shards_send(run->ctl, entry.name, "create", names,
                                         json_integer_value(weight), &count);
+        locate_failure(run, entry);
     }
 
     for (size_t i = 0; i < json_array_size(names); i++) {
@@ -282,8 +374,9 @@ static void apply_shards(struct run *run, struct entry entry, json_t *shards)
     json_t *batches = json_object(); /* names by weight, since a request has only one weight */
     if (entry.current == NULL && json_object_size(shards) == 0) {
         /* No batch will create this topic. */
-        submit(run, "POST", client_path("/v1/topics/", entry.name, "/shards"), json_object());
-        report(run, entry, "shards", NULL, shards);
+        struct parallel_request request = {.method = "POST", .body = json_object()};
+        request.path = client_path("/v1/topics/", entry.name, "/shards");
+        submit(run, entry, request, json_pack("[o]", change_new(entry, "shards", NULL, shards)));
     }
 
     json_object_foreach(shards, key, value)
@@ -316,13 +409,14 @@ static void apply_topic(struct run *run, struct entry entry)
     if (to == NULL) {
         apply_shards(run, entry, json_object_get(entry.declared, "shards"));
     } else if (from == NULL) {
-        submit(run, "POST", memory_strdup("/v1/topics"),
-               json_pack("{ss sO}", "topic", entry.name, "partition_count", to));
-        report(run, entry, "partitions", from, to);
+        struct parallel_request request = {.method = "POST", .path = memory_strdup("/v1/topics")};
+        request.body = json_pack("{ss sO}", "topic", entry.name, "partition_count", to);
+        submit(run, entry, request, json_pack("[o]", change_new(entry, "partitions", from, to)));
     } else if (json_integer_value(to) > json_integer_value(from)) {
-        submit(run, "PUT", client_path("/v1/topics/", entry.name, "/partitions"),
-               json_pack("{sO}", "partition_count", to));
-        report(run, entry, "partitions", from, to);
+        struct parallel_request request = {.method = "PUT"};
+        request.path = client_path("/v1/topics/", entry.name, "/partitions");
+        request.body = json_pack("{sO}", "partition_count", to);
+        submit(run, entry, request, json_pack("[o]", change_new(entry, "partitions", from, to)));
     } else if (!json_equal(from, to)) {
         warn(run, entry, "it has more partitions than declared, and keeps them");
     }
@@ -402,7 +496,7 @@ static void apply_acls(struct run *run, enum acl_action action, const char *perm
 
 /* ---- The command ---- */
 
-/* Visits each entry that is in either section. */
+/* Visits each entry that is in either section, and sends what that has queued. */
 static void visit_all(struct run *run,
                       const char *kind,
                       json_t *declared,
@@ -419,9 +513,9 @@ static void visit_all(struct run *run,
                               json_object_get(current, name)};
         if (run->status == CTL_OK) {
             visit(run, entry);
-            locate_failure(run, entry);
         }
     }
+    flush(run);
     json_decref(both);
 }
 
@@ -432,7 +526,10 @@ static void apply_all(struct run *run)
     visit_all(run, "group", run->file.groups, run->cluster.groups, check_group);
 
     /* Settings precede the shards that they limit. */
-    visit_all(run, "group", run->file.groups, run->cluster.groups, apply_group);
+    visit_all(run, "group", run->file.groups, run->cluster.groups, apply_values);
+    if (run->status == CTL_OK) {
+        warn_of_kafkas_groups(run);
+    }
     visit_all(run, "topic", run->file.topics, run->cluster.topics, apply_topic);
 
     /* Denials are added first and removed last. So at no moment is anything allowed that both the

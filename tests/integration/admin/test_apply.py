@@ -249,6 +249,45 @@ class Apply(Commands, worker_api.Case):
         self.assertEqual(json.loads(self.command("group list -o json"))["groups"], [])
 
 
+class LargeManifests(Commands, worker_api.Case):
+    SENDERS = 32  # SENDERS_MAX
+    NAMES = [f"n{i}" for i in range(8 * SENDERS)]
+
+    def test_requests_wait_for_the_followers_together(self):
+        """Each of these responses is delayed for two heartbeats."""
+        path = self.begin(settings={"raft.heartbeat.interval.ms": 2000}).directory / "manifest"
+        quotas = [{"user": name, "request_percentage": 5} for name in self.NAMES]
+        path.write_text(json.dumps({"quotas": quotas}))
+        address = f"127.0.0.1:{self.cluster.admin_ports[1]}"
+        with subprocess.Popen(
+            [ROSTERCTL, "-b", address, "--timeout=1h", "apply", "-f", path]
+        ) as ctl:
+            try:
+                self.wait_delayed(self.cluster, 1, self.SENDERS)
+            finally:
+                ctl.kill()
+
+    def test_the_changes_are_reported_in_order(self):
+        self.begin()
+        declared = {
+            "groups": {name: {"max_shards": 1 + i} for i, name in enumerate(self.NAMES)},
+            "topics": {name: {"partitions": 2} for name in self.NAMES},
+        }
+        planned = self.apply(json.dumps(declared), "--dry-run").splitlines()
+        self.assertEqual(self.apply(json.dumps(declared)).splitlines()[:-1], planned[:-1])
+        self.assertEqual(len(planned), 2 * len(self.NAMES) + 1)
+        self.assertEqual(self.apply(json.dumps(declared)), UNCHANGED)
+
+    def test_after_a_failure_each_change_that_was_made_is_reported(self):
+        self.begin(settings={"coordinator.max.topics": 100, "coordinator.max.percent.per.ip": 100})
+        text = json.dumps({"topics": {name: {"partitions": 1} for name in self.NAMES}})
+        done = run(f"-b 127.0.0.1:{self.cluster.admin_ports[1]} apply -f - -o json", text)
+        self.assertEqual(done.returncode, UNKNOWN, done)
+        self.assertEqual(json.loads(done.stderr)["message"].count("stopped at this entry"), 1)
+        reported = [change["name"] for change in json.loads(done.stdout)["changes"]]
+        self.assertCountEqual([*reported, "jobs"], self.export()["topics"])
+
+
 class SmallRequests(Commands, worker_api.Case):
     def test_a_rejected_request_is_divided_down_to_its_cause(self):
         self.begin(settings={"admin.request.max.bytes": 256})
