@@ -1,7 +1,8 @@
 /* GET /v1/groups/{group}/shards: searches, filters and sorts the shards of a group.
  *
  * Each request scans all shards, and keeps only the first page of those after the cursor. The
- * cursor is a sort key and a shard, so paging repeats or skips only shards whose key changes. */
+ * cursor is a sort key and a shard, so paging repeats or skips only shards whose key changes.
+ * Only in the order of partitions does the scan begin at the cursor, and end with the page. */
 #include <string.h>
 
 #include "rpc/base/minmax.h"
@@ -36,8 +37,18 @@ enum {
     SHARD_STEPS = 4,
 };
 
-enum sort { SORT_STATUS, SORT_NAME, SORT_OFFSET, SORT_LAG, SORT_TIME_LAG, SORT_AGE, SORTS };
-static const char *const sort_names[SORTS] = {"status", "name", "offset", "lag", "time_lag", "age"};
+enum sort {
+    SORT_STATUS,
+    SORT_NAME,
+    SORT_OFFSET,
+    SORT_LAG,
+    SORT_TIME_LAG,
+    SORT_AGE,
+    SORT_PARTITION,
+    SORTS
+};
+static const char *const sort_names[SORTS] = {"status",   "name", "offset",   "lag",
+                                              "time_lag", "age",  "partition"};
 
 /* A shard's position in the order. It stays valid across yields. */
 struct entry {
@@ -98,10 +109,10 @@ static bool read_query(struct listing *list)
            !span_equal(query->status, span_from_cstr(shard_status_name(list->status)))) {
         list->status++;
     }
-    if (list->sort == SORTS) {
+    if (list->sort == SORTS || (list->sort == SORT_PARTITION && list->is_descending)) {
         respond_error(list->exchange, 400, KAFKA_INVALID_REQUEST,
                       "The parameter \"sort\" must be one of status, name, offset, lag, "
-                      "time_lag, age. A leading \"-\" reverses the order.");
+                      "time_lag, age, partition. A leading \"-\" reverses any but the last.");
     } else if (list->status == SHARD_STATUSES && !span_is_null(query->status)) {
         respond_error(list->exchange, 400, KAFKA_INVALID_REQUEST,
                       "The parameter \"status\" must be one of failing, backing_off, stalled, "
@@ -206,6 +217,9 @@ static uint64_t key_of(const struct listing *list, const struct row *row)
 
 static bool is_before(const struct listing *list, const struct entry *a, const struct entry *b)
 {
+    if (list->sort == SORT_PARTITION) {
+        return true; /* [a] was scanned first */
+    }
     if (a->key != b->key) {
         return a->key < b->key;
     }
@@ -298,6 +312,22 @@ static void scan_shard(struct listing *list, struct entry *entry)
     }
 }
 
+/* Whether the scan may stop. A later shard is then assumed to match, so a page can be empty. */
+static bool is_complete(const struct listing *list)
+{
+    return list->sort == SORT_PARTITION && list->count == list->exchange->query.limit;
+}
+
+/* The first partition of the topic [id] that the scan must visit. */
+static int32_t first_partition(const struct listing *list, uint64_t id)
+{
+    uint64_t cursor_topic = list->exchange->query.after[1] >> PARTITION_BITS;
+    if (list->sort != SORT_PARTITION || id > cursor_topic) {
+        return 0;
+    }
+    return id == cursor_topic ? list->after.partition + 1 : INT32_MAX;
+}
+
 static void scan_topic(struct listing *list, int32_t index)
 {
     struct exchange *exchange = list->exchange;
@@ -330,7 +360,8 @@ static void scan_topic(struct listing *list, int32_t index)
         end = entry.partition + 1;
     }
 
-    for (; entry.partition < end; entry.partition++) {
+    entry.partition = max(entry.partition, first_partition(list, id));
+    for (; entry.partition < end && !is_complete(list); entry.partition++) {
         scan_shard(list, &entry);
         yield_steps(exchange->yield, SHARD_STEPS);
     }
@@ -487,9 +518,10 @@ void group_shard_list_respond(struct exchange *exchange, const void *response)
     list.page =
         arena_alloc(&exchange->arena, (size_t)exchange->query.limit * sizeof(struct entry *));
     list.topics = group_topics_with_uses(exchange, slot->committed->id);
-    for (int32_t i = 0; i < list.topics.count; i++) {
+    for (int32_t i = 0; i < list.topics.count && !is_complete(&list); i++) {
         scan_topic(&list, i);
         yield_steps(exchange->yield, 1);
     }
+    list.has_more |= is_complete(&list);
     write_page(&list);
 }

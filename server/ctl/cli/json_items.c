@@ -5,6 +5,7 @@
 
 #include "rpc/base/ensure.h"
 #include "server/ctl/cli/terminal.h"
+#include "server/ctl/client/client.h"
 
 /* Appends the text of [wrapper] without [before] and [after], and frees it. So what it wraps is
  * indented as in the whole document. */
@@ -26,6 +27,49 @@ void json_items_extend(struct json_items *items, json_t *array)
         buf_put_u8(&items->text, ',');
     }
     append_inside(&items->text, json_pack("[O]", array), "[\n  [", "\n  ]\n]");
+    items->count += json_array_size(array);
+}
+
+struct fetch {
+    struct json_items *items;
+    json_t *head;
+};
+
+static void take_page(void *ctx, json_t *page)
+{
+    struct fetch *fetch = ctx;
+    json_t *array = json_object_get(page, fetch->items->key);
+    json_items_extend(fetch->items, array);
+    if (fetch->head == NULL) {
+        fetch->head = json_incref(page);
+        json_object_del(page, "next");
+        json_array_clear(array);
+    }
+}
+
+enum ctl_status json_items_fetch(struct json_items *items,
+                                 struct client *client,
+                                 const char *path,
+                                 json_t **head)
+{
+    struct fetch fetch = {.items = items};
+    enum ctl_status status =
+        client_visit_pages(client, path, (struct client_visitor){take_page, &fetch});
+    *head = fetch.head;
+    return status;
+}
+
+enum ctl_status json_items_print_list(struct client *client, const char *path, const char *key)
+{
+    json_t *head;
+    struct json_items items = {.key = key};
+    enum ctl_status status = json_items_fetch(&items, client, path, &head);
+    if (status == CTL_OK) {
+        json_items_print_object(head, &items, 1);
+    }
+    json_decref(head);
+    buf_close(&items.text);
+    return status;
 }
 
 static void print_member(const char *key,

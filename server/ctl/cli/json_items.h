@@ -6,14 +6,26 @@
 #include <jansson.h>
 
 #include "rpc/base/buf.h"
+#include "server/ctl/ctl.h"
 
 struct json_items {
     const char *key; /* of the array in its object */
     struct buf text;
+    size_t count;
 };
 
 /* Appends the items of [array]. */
 void json_items_extend(struct json_items *items, json_t *array);
+
+/* Appends the items of all pages of a list. [*head] gets the rest of the first page, if there is
+ * one, with an empty array. The caller frees it. */
+enum ctl_status json_items_fetch(struct json_items *items,
+                                 struct client *client,
+                                 const char *path,
+                                 json_t **head);
+
+/* Gets all pages of the list [key], and prints them as one object. */
+enum ctl_status json_items_print_list(struct client *client, const char *path, const char *key);
 
 /* Prints [object] like ctl_print_json(). Each of the [count] [arrays] takes the place of the empty
  * array that has its key. */

@@ -7,6 +7,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "server/ctl/cli/json_items.h"
 #include "server/ctl/cli/table.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
@@ -27,29 +28,6 @@ static char *add_parameter(char *path, const char *name, const char *value)
     return longer;
 }
 
-struct named {
-    const char *name;
-    json_t *item;
-};
-
-static int compare(const void *a, const void *b)
-{
-    return strcmp(((const struct named *)a)->name, ((const struct named *)b)->name);
-}
-
-/* Returns the items sorted by name. They borrow from [list]. */
-static struct named *sorted(const json_t *list, const char *name)
-{
-    size_t count = json_array_size(list);
-    struct named *items = memory_new_array(count + 1, sizeof *items);
-    for (size_t i = 0; i < count; i++) {
-        items[i].item = json_array_get(list, i);
-        items[i].name = ctl_text(items[i].item, name);
-    }
-    qsort(items, count, sizeof *items, compare);
-    return items;
-}
-
 /* Converts [*ms] to the largest unit of which it has two, and returns that unit. */
 static char scale(double *ms)
 {
@@ -65,13 +43,20 @@ static char scale(double *ms)
     return units[i].name;
 }
 
+void list_number_cell(struct ctl_table *table, int64_t number)
+{
+    char text[32];
+    snprintf(text, sizeof text, "%lld", (long long)number);
+    table_cell(table, number < 0 ? "-" : text);
+}
+
 void list_duration_cell(struct ctl_table *table, int64_t ms)
 {
     char text[32];
     double value = (double)ms;
     char unit = scale(&value);
     snprintf(text, sizeof text, "%.1f%c", value, unit);
-    table_cell(table, text);
+    table_cell(table, ms < 0 ? "-" : text);
 }
 
 static void duration_cell(struct ctl_table *table, const json_t *ms)
@@ -106,24 +91,27 @@ void list_cell(struct ctl_table *table, const json_t *item, const char *member)
     }
 }
 
-void list_print(const json_t *list, const char *head, const char *members)
+static void add_rows(struct ctl_table *table, const json_t *list, const char *members)
 {
     char name[64];
-    struct ctl_table table;
-    size_t len = strcspn(members, " ");
-    snprintf(name, sizeof name, "%.*s", (int)len, members);
-    struct named *items = sorted(list, name);
-    table_open(&table, head);
     for (size_t i = 0; i < json_array_size(list); i++) {
+        size_t len;
         for (const char *at = members; *at != '\0'; at += len + strspn(at + len, " ")) {
             len = strcspn(at, " ");
             snprintf(name, sizeof name, "%.*s", (int)len, at);
-            list_cell(&table, items[i].item, name);
+            list_cell(table, json_array_get(list, i), name);
         }
     }
+}
+
+void list_print(const json_t *list, const char *head, const char *members)
+{
+    struct ctl_table table;
+    table_open(&table, head);
+    add_rows(&table, list, members);
+    table_sort(&table);
     table_print(&table);
     table_close(&table);
-    free(items);
 }
 
 void list_print_section(const json_t *list, const char *head, const char *members)
@@ -134,29 +122,43 @@ void list_print_section(const json_t *list, const char *head, const char *member
     }
 }
 
+struct listing {
+    struct ctl_table table;
+    const char *items, *members;
+};
+
+static void take_page(void *ctx, json_t *page)
+{
+    struct listing *listing = ctx;
+    add_rows(&listing->table, json_object_get(page, listing->items), listing->members);
+}
+
 enum ctl_status list_run(struct ctl *ctl,
                          const char *path,
                          const char *items,
                          const char *head,
                          const char *members)
 {
-    json_t *response;
     char *url = memory_strdup(path);
     url = add_parameter(url, "prefix", ctl->list.prefix);
     url = add_parameter(url, "state", ctl->list.state);
     url = add_parameter(url, "type", ctl->list.type);
     url = add_parameter(url, "topic", ctl->list.topic);
-    enum ctl_status status = client_pages(ctl->client, url, items, &response);
-    free(url);
-    if (status != CTL_OK) {
+    if (ctl->is_json) {
+        enum ctl_status status = json_items_print_list(ctl->client, url, items);
+        free(url);
         return status;
     }
 
-    if (ctl->is_json) {
-        ctl_print_json(response);
-    } else {
-        list_print(json_object_get(response, items), head, members);
+    struct listing listing = {.items = items, .members = members};
+    table_open(&listing.table, head);
+    enum ctl_status status =
+        client_visit_pages(ctl->client, url, (struct client_visitor){take_page, &listing});
+    if (status == CTL_OK) {
+        table_sort(&listing.table);
+        table_print(&listing.table);
     }
-    json_decref(response);
-    return CTL_OK;
+    table_close(&listing.table);
+    free(url);
+    return status;
 }

@@ -22,6 +22,8 @@ void list_print_section(const json_t *list, const char *head, const char *member
  * After @ it is a time, shown as "in 2m" or "2m ago". */
 struct ctl_table;
 void list_cell(struct ctl_table *table, const json_t *item, const char *member);
+/* These show - for a negative value. */
+void list_number_cell(struct ctl_table *table, int64_t number);
 void list_duration_cell(struct ctl_table *table, int64_t ms);
 
 #endif

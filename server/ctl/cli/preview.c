@@ -103,25 +103,25 @@ enum ctl_status preview_deletion(struct ctl *ctl,
     return CTL_OK;
 }
 
-/* Returns the shard [name], or NULL if it is unknown or already being deleted. */
-static const json_t *find_shard(const json_t *shards, const char *name)
+/* Adds the shards that are not being deleted yet, by name. A value is true if a stream lists it. */
+static void index_shards(void *shards, json_t *page)
 {
-    for (size_t i = 0; i < json_array_size(shards); i++) {
-        const json_t *shard = json_array_get(shards, i);
-        const char *listed = json_string_value(json_object_get(shard, "name"));
-        if (listed != NULL && strcmp(listed, name) == 0) {
-            return ctl_text_is(shard, "phase", "deleting") ? NULL : shard;
+    size_t i;
+    const json_t *shard;
+    json_array_foreach(json_object_get(page, "shards"), i, shard)
+    {
+        if (json_object_get(shard, "name") != NULL && !ctl_text_is(shard, "phase", "deleting")) {
+            bool is_listed = ctl_is_true(shard, "stream") && !ctl_is_true(shard, "unlisted");
+            json_object_set_new(shards, ctl_text(shard, "name"), json_boolean(is_listed));
         }
     }
-    return NULL;
 }
 
 /* The leader rejects such a deletion, so its preview must fail too. */
 static enum ctl_status check_not_listed(const json_t *shards, int count, char **names)
 {
     for (int i = 0; i < count; i++) {
-        const json_t *shard = find_shard(shards, names[i]);
-        if (ctl_is_true(shard, "stream") && !ctl_is_true(shard, "unlisted")) {
+        if (ctl_is_true(shards, names[i])) {
             ctl_error(
                 "the stream still lists %s, so its deletion needs --force. To read it again, use "
                 "rosterctl group seek instead.",
@@ -134,13 +134,14 @@ static enum ctl_status check_not_listed(const json_t *shards, int count, char **
 
 enum ctl_status preview_shard_deletion(struct ctl *ctl, const char *topic, int count, char **names)
 {
-    json_t *shards = NULL;
+    json_t *shards = json_object();
     json_t *groups = NULL;
     char *path = client_path("/v1/topics/", topic, "/shards");
-    enum ctl_status status = client_pages(ctl->client, path, "shards", &shards);
+    enum ctl_status status =
+        client_visit_pages(ctl->client, path, (struct client_visitor){index_shards, shards});
     free(path);
     if (status == CTL_OK && !ctl->is_forced) {
-        status = check_not_listed(json_object_get(shards, "shards"), count, names);
+        status = check_not_listed(shards, count, names);
     }
     if (status == CTL_OK) {
         status = fetch_groups(ctl, topic, &groups);
@@ -149,7 +150,7 @@ enum ctl_status preview_shard_deletion(struct ctl *ctl, const char *topic, int c
         json_t *json = json_pack("{sb ss s[] s[] sO*}", "executed", false, "topic", topic, "shards",
                                  "unknown", "groups", json_object_get(groups, "groups"));
         for (int i = 0; i < count; i++) {
-            bool exists = find_shard(json_object_get(shards, "shards"), names[i]) != NULL;
+            bool exists = json_object_get(shards, names[i]) != NULL;
             json_array_append_new(json_object_get(json, exists ? "shards" : "unknown"),
                                   json_string(names[i]));
             if (!ctl->is_json) {

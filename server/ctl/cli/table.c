@@ -2,6 +2,7 @@
 
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"
@@ -62,6 +63,38 @@ void table_close(struct ctl_table *table)
 void table_cell(struct ctl_table *table, const char *text)
 {
     put(table, table->count % table->columns, span_from_cstr(text));
+}
+
+/* A row begins with the text of its first cell. */
+static int compare_rows(const void *left, const void *right)
+{
+    const struct span *a = left;
+    const struct span *b = right;
+    int order = strcmp((const char *)a->data, (const char *)b->data);
+    return order != 0 ? order : (a->data > b->data) - (a->data < b->data);
+}
+
+void table_sort(struct ctl_table *table)
+{
+    size_t count = table->count / table->columns;
+    struct span *rows = memory_new_array(count, sizeof *rows);
+    const char *next = (const char *)table->cells.data;
+    for (size_t i = 0; i < count; i++) {
+        const char *row = next;
+        for (size_t column = 0; column < table->columns; column++) {
+            next += strlen(next) + 1;
+        }
+        rows[i] = span_of(row, (size_t)(next - row));
+    }
+    qsort(rows + 1, count - 1, sizeof *rows, compare_rows); /* the head stays first */
+
+    struct buf cells = BUF_EMPTY;
+    for (size_t i = 0; i < count; i++) {
+        buf_append(&cells, rows[i].data, rows[i].len);
+    }
+    free(rows);
+    buf_close(&table->cells);
+    table->cells = cells;
 }
 
 /* Skips up to [count] UTF-8 characters. */

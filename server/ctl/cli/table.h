@@ -35,6 +35,9 @@ void table_close(struct ctl_table *table);
 /* Adds a cell. Its text is escaped (terminal.h). */
 void table_cell(struct ctl_table *table, const char *text);
 
+/* Sorts the rows by the first column, which must not have the mark +. Ties keep their order. */
+void table_sort(struct ctl_table *table);
+
 /* Prints the table to stdout. */
 void table_print(const struct ctl_table *table);
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "rpc/base/ensure.h"
 #include "server/ctl/cli/json_items.h"
 #include "server/ctl/cli/list.h"
 #include "server/ctl/cli/table.h"
@@ -12,7 +13,7 @@
 #include "server/ctl/commands/group_rows.h"
 #include "server/ctl/ctl.h"
 
-enum { ATTEMPTS = 3 };
+enum { ATTEMPTS = 3, PAGE_SHARDS = 500 };
 
 enum { OFFSETS, OWNERSHIPS, LISTS };
 
@@ -136,22 +137,6 @@ static enum ctl_status fetch(struct ctl *ctl, const char *name, struct descripti
     }
 }
 
-static void number_cell(struct ctl_table *table, int64_t number)
-{
-    char text[32];
-    snprintf(text, sizeof text, "%lld", (long long)number);
-    table_cell(table, number < 0 ? "-" : text);
-}
-
-static void duration_cell(struct ctl_table *table, int64_t ms)
-{
-    if (ms < 0) {
-        table_cell(table, "-");
-    } else {
-        list_duration_cell(table, ms);
-    }
-}
-
 struct status_list {
     json_t *statuses;
     json_t *status; /* of all shards in this list */
@@ -173,6 +158,40 @@ static void take_statuses(void *ctx, json_t *page)
     }
 }
 
+/* In any other order than that of partitions, each page costs the node a scan of all shards. Nodes
+ * of 0.1.0 lack that order. [route] ends with "?". */
+static enum ctl_status choose_order(struct client *client, const char *route, const char **order)
+{
+    json_t *page;
+    char *path = client_path(route, "", "sort=partition&limit=1");
+    enum ctl_status status =
+        client_request_ignoring(client, "GET", path, NULL, "INVALID_REQUEST", &page);
+    *order = page != NULL ? "&sort=partition" : "";
+    json_decref(page);
+    free(path);
+    return status;
+}
+
+static enum ctl_status fetch_status_list(struct client *client,
+                                         const char *route,
+                                         json_int_t count,
+                                         struct status_list *list)
+{
+    const char *order = "";
+    if (count > PAGE_SHARDS) {
+        enum ctl_status status = choose_order(client, route, &order);
+        if (status != CTL_OK) {
+            return status;
+        }
+    }
+    char *path;
+    ensure(asprintf(&path, "%sstatus=%s%s", route, json_string_value(list->status), order) > 0);
+    enum ctl_status status =
+        client_visit_pages(client, path, (struct client_visitor){take_statuses, list});
+    free(path);
+    return status;
+}
+
 /* Adds "statuses", which maps "TOPIC/SHARD" to the status of each shard that is not advancing. */
 static enum ctl_status add_statuses(struct client *client,
                                     const char *name,
@@ -180,17 +199,22 @@ static enum ctl_status add_statuses(struct client *client,
 {
     static const char *const wanted[] = {"failing", "backing_off", "stalled", "paused",
                                          "waiting", "finished",    "unlisted"};
-    enum ctl_status status = CTL_OK;
+    json_t *first;
     json_t *statuses = json_object();
-    char *route = client_path("/v1/groups/", name, "/shards?status=");
+    char *route = client_path("/v1/groups/", name, "/shards?");
+    char *path = client_path(route, "", "limit=1");
+    enum ctl_status status = client_request(client, "GET", path, NULL, &first);
     for (size_t i = 0; i < sizeof wanted / sizeof wanted[0] && status == CTL_OK; i++) {
-        struct status_list list = {statuses, json_string(wanted[i]), description->failures};
-        char *path = client_path(route, wanted[i], "");
-        status = client_visit_pages(client, path, (struct client_visitor){take_statuses, &list});
-        json_decref(list.status);
-        free(path);
+        json_int_t count = ctl_integer(json_object_get(first, "status_counts"), wanted[i]);
+        if (count > 0) {
+            struct status_list list = {statuses, json_string(wanted[i]), description->failures};
+            status = fetch_status_list(client, route, count, &list);
+            json_decref(list.status);
+        }
     }
     json_object_set_new(description->group, "statuses", statuses);
+    json_decref(first);
+    free(path);
     free(route);
     return status;
 }
@@ -255,20 +279,20 @@ static void print_row(struct ctl_table *table,
     if (offset->name != NULL) {
         table_cell(table, offset->name);
     } else {
-        number_cell(table, row->topic == NULL ? -1 : row->partition);
+        list_number_cell(table, row->topic == NULL ? -1 : row->partition);
     }
-    number_cell(table, offset->committed);
+    list_number_cell(table, offset->committed);
     if (has_cursors) {
         table_cell(table, offset->cursor == NULL ? "-" : offset->cursor);
     }
-    number_cell(table, offset->end);
-    number_cell(table, offset->lag);
-    duration_cell(table, offset->time_lag_ms);
+    list_number_cell(table, offset->end);
+    list_number_cell(table, offset->lag);
+    list_duration_cell(table, offset->time_lag_ms);
     table_cell(table, group_members_name(row->member));
     table_cell(table, ctl_text(row->member, "host"));
     table_cell(table, ctl_text(row->member, "client_id"));
-    number_cell(table, row->owner_epoch);
-    duration_cell(table, offset->commit_age_ms);
+    list_number_cell(table, row->owner_epoch);
+    list_duration_cell(table, offset->commit_age_ms);
     table_cell(table, status_of(json_object_get(group, "statuses"), row));
     table_cell(table, ctl_text(row->member, "address"));
     table_cell(table, ctl_text(row->member, "member_id"));

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/ctl/cli/interrupt.h"
+#include "server/ctl/cli/json_items.h"
 #include "server/ctl/cli/preview.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
@@ -14,6 +15,7 @@
 
 /* The offsets of a group, or of one of its topics. */
 struct group_export {
+    const char *topic;       /* NULL: all */
     json_t *plan;            /* as in seek_plan.h */
     json_t *started;         /* the names of the topics that the group has started */
     json_t *at_start;        /* a plan for the shards of those topics that have no offset */
@@ -21,9 +23,10 @@ struct group_export {
     const char *lost_in_csv; /* one of the things that only JSON can hold, or NULL */
 };
 
-static struct group_export export_new(void)
+static struct group_export export_new(const char *topic)
 {
-    return (struct group_export){.plan = json_array(),
+    return (struct group_export){.topic = topic,
+                                 .plan = json_array(),
                                  .started = json_array(),
                                  .at_start = json_array(),
                                  .start_times = json_object()};
@@ -54,38 +57,6 @@ static json_t *export_of(const struct group_export *exported)
 static bool has_own_start(const json_t *row)
 {
     return ctl_is_true(row, "started") && !ctl_is_true(row, "upstream");
-}
-
-static void print_csv(const json_t *plan)
-{
-    for (size_t i = 0; i < json_array_size(plan); i++) {
-        const json_t *row = json_array_get(plan, i);
-        terminal_print("%s,%s,%s\n", ctl_text(row, "topic"), ctl_text(row, "partition"),
-                       ctl_text(row, "offset"));
-    }
-}
-
-static void print(const struct ctl *ctl, const struct group_export *exported)
-{
-    const char *lost = exported->lost_in_csv;
-    bool is_csv = ctl->group_export.is_csv || (!ctl->is_json && lost == NULL);
-    if (is_csv) {
-        print_csv(exported->plan);
-    } else {
-        json_t *json = export_of(exported);
-        if (json_array_size(exported->at_start) > 0) {
-            json_object_set(json, "at_start", exported->at_start);
-        }
-        ctl_print_json(json);
-        json_decref(json);
-    }
-
-    fflush(stdout); /* the remark comes last */
-    if (lost != NULL && is_csv) {
-        ctl_error("this CSV lacks %s, so it cannot restore the group", lost);
-    } else if (lost != NULL && !ctl->is_json) {
-        ctl_error("this export is JSON, because CSV cannot hold %s", lost);
-    }
 }
 
 /* Returns what CSV would lose of the shard, or NULL. */
@@ -160,19 +131,13 @@ static void add_position(struct group_export *exported, const json_t *row)
     }
 }
 
-/* Adds [topic] to [exported], or all topics if it is NULL. */
-static enum ctl_status fetch(struct ctl *ctl,
-                             const char *group,
-                             const char *topic,
-                             struct group_export *exported)
+static void add_page(void *ctx, json_t *page)
 {
-    json_t *response;
-    char *path = client_path("/v1/groups/", group, "/offsets");
-    enum ctl_status status = client_pages(ctl->client, path, "offsets", &response);
-    const json_t *rows = json_object_get(response, "offsets");
+    struct group_export *exported = ctx;
+    const json_t *rows = json_object_get(page, "offsets");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        if (topic != NULL && !ctl_text_is(row, "topic", topic)) {
+        if (exported->topic != NULL && !ctl_text_is(row, "topic", exported->topic)) {
             continue;
         }
         add_if_started(exported, row);
@@ -181,20 +146,85 @@ static enum ctl_status fetch(struct ctl *ctl,
             exported->lost_in_csv = loss_of(row);
         }
     }
-    json_decref(response);
+}
+
+static enum ctl_status fetch(struct ctl *ctl, const char *group, struct client_visitor visitor)
+{
+    char *path = client_path("/v1/groups/", group, "/offsets");
+    enum ctl_status status = client_visit_pages(ctl->client, path, visitor);
     free(path);
     return status;
 }
 
+enum { OFFSETS, AT_START, ARRAYS };
+
+/* The plans are turned into text after each page. Only the last one decides on the format. */
+struct export_text {
+    struct group_export exported;
+    struct json_items arrays[ARRAYS];
+    struct buf csv;
+};
+
+static void add_csv_line(struct buf *csv, const json_t *row)
+{
+    json_t *line = json_sprintf("%s,%s,%s\n", ctl_text(row, "topic"), ctl_text(row, "partition"),
+                                ctl_text(row, "offset"));
+    buf_append(csv, json_string_value(line), json_string_length(line));
+    json_decref(line);
+}
+
+static void add_page_as_text(void *ctx, json_t *page)
+{
+    struct export_text *text = ctx;
+    struct group_export *exported = &text->exported;
+    add_page(exported, page);
+    for (size_t i = 0; i < json_array_size(exported->plan); i++) {
+        add_csv_line(&text->csv, json_array_get(exported->plan, i));
+    }
+    json_items_extend(&text->arrays[OFFSETS], exported->plan);
+    json_items_extend(&text->arrays[AT_START], exported->at_start);
+    json_array_clear(exported->plan);
+    json_array_clear(exported->at_start);
+}
+
+static void print(const struct ctl *ctl, const struct export_text *text)
+{
+    const char *lost = text->exported.lost_in_csv;
+    bool is_csv = ctl->group_export.is_csv || (!ctl->is_json && lost == NULL);
+    if (is_csv) {
+        terminal_print_document(stdout, buf_span(&text->csv));
+    } else {
+        json_t *json = export_of(&text->exported);
+        if (text->arrays[AT_START].count > 0) {
+            json_object_set_new(json, "at_start", json_array());
+        }
+        json_items_print_object(json, text->arrays, ARRAYS);
+        json_decref(json);
+    }
+
+    fflush(stdout); /* the remark comes last */
+    if (lost != NULL && is_csv) {
+        ctl_error("this CSV lacks %s, so it cannot restore the group", lost);
+    } else if (lost != NULL && !ctl->is_json) {
+        ctl_error("this export is JSON, because CSV cannot hold %s", lost);
+    }
+}
+
 enum ctl_status group_export_run(struct ctl *ctl, int argc, char **argv)
 {
-    struct group_export exported = export_new();
+    struct export_text text = {
+        .exported = export_new(NULL),
+        .arrays = {[OFFSETS] = {.key = "offsets"}, [AT_START] = {.key = "at_start"}},
+    };
     (void)argc;
-    enum ctl_status status = fetch(ctl, argv[0], NULL, &exported);
+    enum ctl_status status = fetch(ctl, argv[0], (struct client_visitor){add_page_as_text, &text});
     if (status == CTL_OK) {
-        print(ctl, &exported);
+        print(ctl, &text);
     }
-    export_close(&exported);
+    export_close(&text.exported);
+    buf_close(&text.arrays[OFFSETS].text);
+    buf_close(&text.arrays[AT_START].text);
+    buf_close(&text.csv);
     return status;
 }
 
@@ -277,9 +307,9 @@ static void print_deletion(const struct ctl *ctl, const char *group, json_t *und
 
 enum ctl_status group_delete_offsets_run(struct ctl *ctl, int argc, char **argv)
 {
-    struct group_export exported = export_new();
+    struct group_export exported = export_new(argv[1]);
     (void)argc;
-    enum ctl_status status = fetch(ctl, argv[0], argv[1], &exported);
+    enum ctl_status status = fetch(ctl, argv[0], (struct client_visitor){add_page, &exported});
     bool is_empty = json_array_size(exported.plan) + json_array_size(exported.started) == 0;
     if (status == CTL_OK && is_empty) {
         ctl_error("offsets in %s not found; rosterctl group describe lists the group's", argv[1]);

@@ -1,6 +1,7 @@
 /* rosterctl topic list, topic create, topic delete and topic export */
 #include <stdio.h>
 #include <stdlib.h>
+#include "server/ctl/cli/json_items.h"
 #include "server/ctl/cli/list.h"
 #include "server/ctl/cli/preview.h"
 #include "server/ctl/cli/terminal.h"
@@ -78,15 +79,17 @@ enum ctl_status topic_export_run(struct ctl *ctl, int argc, char **argv)
     json_t *topic;
     (void)argc;
     char *path = client_path("/v1/topics/", argv[0], "/shards");
-    enum ctl_status status = client_pages(ctl->client, path, "shards", &topic);
+    struct json_items shards = {.key = "shards"};
+    enum ctl_status status = json_items_fetch(&shards, ctl->client, path, &topic);
     size_t count = (size_t)ctl_integer(topic, "partition_count");
-    if (count != json_array_size(json_object_get(topic, "shards"))) {
+    if (status == CTL_OK && count != shards.count) {
         ctl_error("partitions were added during the export; try again");
         status = CTL_REJECTED;
     }
     if (status == CTL_OK) {
-        ctl_print_json(topic);
+        json_items_print_object(topic, &shards, 1);
     }
+    buf_close(&shards.text);
     json_decref(topic);
     free(path);
     return status;

@@ -199,13 +199,26 @@ static void add_shard(json_t *shards, const json_t *shard)
     json_object_set(shards, ctl_text(shard, "name"), json_object_get(shard, field));
 }
 
+static void add_shards(void *topic, json_t *page)
+{
+    const json_t *list = json_object_get(page, "shards");
+    bool is_named = json_object_get(json_array_get(list, 0), "phase") != NULL;
+    if (!is_named) {
+        json_object_set(topic, "partitions", json_object_get(page, "partition_count"));
+        return;
+    }
+    json_t *shards = manifest_get_or_add(topic, "shards", json_object());
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        add_shard(shards, json_array_get(list, i));
+    }
+}
+
 static void fetch_topic(struct fetch *fetch, json_t *item)
 {
     const char *name = ctl_text(item, "topic");
     if (fetch->scope != NULL && json_object_get(fetch->scope->topics, name) == NULL) {
         return;
     }
-    json_t *page;
     json_t *topic = manifest_get_or_add(fetch->manifest->topics, name, json_object());
     if (ctl_is_true(item, "upstream")) {
         return;
@@ -217,18 +230,8 @@ static void fetch_topic(struct fetch *fetch, json_t *item)
     }
 
     char *path = client_path("/v1/topics/", name, "/shards");
-    fetch->status = client_pages(fetch->client, path, "shards", &page);
-    const json_t *list = json_object_get(page, "shards");
-    bool is_named = json_object_get(json_array_get(list, 0), "phase") != NULL;
-    if (is_named) {
-        json_t *shards = manifest_get_or_add(topic, "shards", json_object());
-        for (size_t i = 0; i < json_array_size(list); i++) {
-            add_shard(shards, json_array_get(list, i));
-        }
-    } else {
-        json_object_set(topic, "partitions", json_object_get(page, "partition_count"));
-    }
-    json_decref(page);
+    fetch->status =
+        client_visit_pages(fetch->client, path, (struct client_visitor){add_shards, topic});
     free(path);
 }
 
@@ -349,6 +352,24 @@ static void fetch_quota(struct fetch *fetch, json_t *item)
     json_object_update(values, item);
 }
 
+struct list {
+    struct fetch *fetch;
+    const char *items;
+    void (*add)(struct fetch *, json_t *);
+};
+
+static void add_page(void *ctx, json_t *page)
+{
+    const struct list *list = ctx;
+    const json_t *items = json_object_get(page, list->items);
+    for (size_t i = 0; list->fetch->status == CTL_OK && i < json_array_size(items); i++) {
+        list->add(list->fetch, json_array_get(items, i));
+    }
+    if (list->fetch->scope != NULL) {
+        acls_warn_if_off(page);
+    }
+}
+
 static void fetch_list(struct fetch *fetch,
                        const char *items,
                        void (*add)(struct fetch *, json_t *))
@@ -356,23 +377,21 @@ static void fetch_list(struct fetch *fetch,
     if (fetch->status != CTL_OK) {
         return;
     }
-    json_t *page = NULL;
+    struct list list = {fetch, items, add};
+    enum ctl_status status;
     char *path = client_path("/v1/", items, "");
     bool has_pages = strcmp(items, "acls") != 0;
     if (has_pages) {
-        fetch->status = client_pages(fetch->client, path, items, &page);
+        status = client_visit_pages(fetch->client, path, (struct client_visitor){add_page, &list});
     } else {
-        fetch->status = client_request(fetch->client, "GET", path, NULL, &page);
+        json_t *page;
+        status = client_request(fetch->client, "GET", path, NULL, &page);
+        add_page(&list, page);
+        json_decref(page);
     }
-
-    const json_t *list = json_object_get(page, items);
-    for (size_t i = 0; fetch->status == CTL_OK && i < json_array_size(list); i++) {
-        add(fetch, json_array_get(list, i));
+    if (fetch->status == CTL_OK) {
+        fetch->status = status;
     }
-    if (fetch->scope != NULL) {
-        acls_warn_if_off(page);
-    }
-    json_decref(page);
     free(path);
 }
 

@@ -35,6 +35,10 @@ class ShardList(LifecycleTest):
         offsets = {f"{topic}/Bot-{n}": n % 5 for topic in "ab" for n in range(40)}
         self.assertEqual(self.shards("sort=name"), list(offsets))
         self.assertEqual(self.shards("sort=-name"), list(offsets)[::-1])
+        created = [f"{topic}/Bot-{n}" for topic in "ba" for n in numbers]
+        for limit in 7, 40:
+            self.assertEqual(self.shards("sort=partition", limit), created)
+        self.assertEqual(self.shards("sort=partition&shard=Bot-3", 1), ["b/Bot-3", "a/Bot-3"])
         self.assertEqual(self.shards("sort=offset"), sorted(offsets, key=offsets.get))
         self.assertEqual(self.shards("sort=-offset"), sorted(offsets, key=lambda s: -offsets[s]))
         self.assertEqual(self.shards("sort=-age")[0], "b/Bot-0")
@@ -46,8 +50,18 @@ class ShardList(LifecycleTest):
         self.assertEqual(self.all("topics?search=A", "topics", "topic"), ["a"])
         for text, found in ("G", ["g"]), ("x", []), ("g%00", []):
             self.assertEqual(self.all(f"groups?search={text}", "groups", "group"), found)
-        for query in "sort=size", "sort=", "sort=-", "status=stable":
+        for query in "sort=size", "sort=", "sort=-", "sort=-partition", "status=stable":
             self.assertEqual(self.get("groups/g/shards?" + query).status, 400, query)
+
+    def test_the_pages_in_the_order_of_partitions_scan_each_shard_once(self):
+        self.start(1).create_topic("jobs", 100)
+        self.post("groups/g/seek", {"offsets": [{"topic": "jobs", "partition": 0, "offset": 1}]})
+        scanned, after = [], "0"
+        while after is not None:
+            page = self.get(f"groups/g/shards?sort=partition&limit=30&after={after}").json
+            scanned.append(sum(page["status_counts"].values()))
+            after = page["next"]
+        self.assertEqual(scanned, [30, 30, 30, 10])
 
     def test_search_ignores_case_and_takes_any_bytes(self):
         self.start(1).create_topic("jobs", 1)
