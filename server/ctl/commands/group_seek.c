@@ -394,13 +394,14 @@ static enum ctl_status plan_and_run(struct seek *seek, int scopes_count, char **
         ctl_error("no committed offset is below the start of its log. Nothing was changed.");
         status = CTL_REJECTED;
     }
+    /* These are larger than the plan, so running it can reuse their memory. */
+    json_decref(seek->reported);
+    json_decref(seek->listings);
+    json_decref(seek->streams);
     if (status == CTL_OK) {
         status = seek_plan_run(seek->ctl, seek->group, seek->plan);
     }
     json_decref(seek->plan);
-    json_decref(seek->reported);
-    json_decref(seek->listings);
-    json_decref(seek->streams);
     return status;
 }
 

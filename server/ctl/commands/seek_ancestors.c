@@ -62,30 +62,59 @@ static bool is_consumed(const json_t *shard, const json_t *position)
     return is_at_end || ctl_is_true(position, "finished");
 }
 
+/* A numbered shard has a higher number than its ancestors. So if the [sought] ones are the first of
+ * their topic, they include all of these. */
+static bool includes_ancestors(json_t *sought)
+{
+    const char *partition;
+    json_t *row;
+    json_object_foreach(sought, partition, row)
+    {
+        bool is_named = json_object_get(row, "name") != NULL;
+        if (is_named || (size_t)ctl_integer(row, "partition") >= json_object_size(sought)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Most shards have no relatives. Null takes their place, to save memory. */
+static void add_related(void *shards, json_t *page)
+{
+    size_t i;
+    json_t *shard;
+    json_array_foreach(json_object_get(page, "shards"), i, shard)
+    {
+        size_t relatives = json_array_size(json_object_get(shard, "parents")) +
+                           json_array_size(json_object_get(shard, "children"));
+        json_array_append(shards, relatives > 0 ? shard : json_null());
+    }
+}
+
 /* Appends to [candidates] the ancestors in [topic] that a group without offsets would read. */
 static enum ctl_status find_candidates(struct ctl *ctl,
                                        const char *topic,
                                        const json_t *sought,
                                        json_t *candidates)
 {
-    json_t *response;
+    json_t *shards = json_array();
     char *path = client_path("/v1/topics/", topic, "/shards");
     enum ctl_status status =
-        client_pages_ignoring(ctl->client, path, "shards", "UNKNOWN_TOPIC_OR_PARTITION", &response);
+        client_visit_pages_ignoring(ctl->client, path, "UNKNOWN_TOPIC_OR_PARTITION",
+                                    (struct client_visitor){add_related, shards});
     free(path);
 
-    const json_t *shards = json_object_get(response, "shards");
     bool *is_marked = mark_ancestry(shards, sought);
     for (size_t p = 0; p < json_array_size(shards); p++) {
         json_t *shard = json_array_get(shards, p);
         bool has_row = json_object_get(sought, ctl_text(shard, "partition")) != NULL;
-        if (is_marked[p] && !has_row && !is_consumed(shard, NULL)) {
+        if (is_marked[p] && json_is_object(shard) && !has_row && !is_consumed(shard, NULL)) {
             json_object_set_new(shard, "topic", json_string(topic));
             json_array_append(candidates, shard);
         }
     }
     free(is_marked);
-    json_decref(response);
+    json_decref(shards);
     return status;
 }
 
@@ -125,7 +154,7 @@ enum ctl_status seek_ancestors_find(struct ctl *ctl, const struct seek_report *r
     json_t *sought;
     json_object_foreach(topics, topic, sought)
     {
-        if (status == CTL_OK) {
+        if (status == CTL_OK && !includes_ancestors(sought)) {
             status = find_candidates(ctl, topic, sought, candidates);
         }
     }

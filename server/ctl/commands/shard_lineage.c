@@ -4,6 +4,7 @@
 #include <string.h>
 #include "rpc/base/ensure.h"
 #include "server/core/state/topic/shard_names.h"
+#include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/named_shards.h"
@@ -73,6 +74,27 @@ static void print(const json_t *response, const char *done, const char *names)
     terminal_print("\n");
 }
 
+/* Ends do not depend on each other, so any number of them can be reported in batches. */
+static enum ctl_status post_ends(struct ctl *ctl,
+                                 const char *path,
+                                 const json_t *shards,
+                                 json_t **response)
+{
+    enum ctl_status status = CTL_OK;
+    interrupt_set_advice("Some ends may already be reported. Run the command again.");
+    for (size_t at = 0; at < json_array_size(shards) && status == CTL_OK;) {
+        json_t *body = json_pack("{so}", "shards", named_shards_next_batch(shards, &at));
+        json_decref(*response);
+        status = client_request(ctl->client, "POST", path, body, response);
+        json_decref(body);
+    }
+    if (status != CTL_OK && client_has_changed(ctl->client)) {
+        interrupt_print_advice();
+        return CTL_UNKNOWN;
+    }
+    return status;
+}
+
 /* [argv] has the topic, then shards as "3", "3=17" or "alice=17". [change] is the last segment of
  * the request path. [done] is printed on success. */
 static enum ctl_status change_shards(struct ctl *ctl,
@@ -94,7 +116,12 @@ static enum ctl_status change_shards(struct ctl *ctl,
         json_object_set_new(body, "children", named_shards_parse(ctl->shard_lineage.children));
     }
 
-    enum ctl_status status = client_request(ctl->client, "POST", path, body, &response);
+    enum ctl_status status;
+    if (strcmp(change, "end") == 0) {
+        status = post_ends(ctl, path, json_object_get(body, "shards"), &response);
+    } else {
+        status = client_request(ctl->client, "POST", path, body, &response);
+    }
     free(path);
     json_decref(body);
     if (status == CTL_OK && ctl->is_json) {

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from tests.harness import memory, timing, worker_api
+from tests.harness import http_api, memory, timing, worker_api
 from tests.harness.programs import OK, REJECTED, ROSTERCTL, USAGE
 
 CAP_MIB = 512
@@ -69,10 +69,13 @@ class EndlessInput(Case):
 
 class LargeGroup(Case):
     def describe(self, group, form):
+        return self.measure("group", "describe", group, "-o", form)
+
+    def measure(self, *args):
         """Returns the output and the peak of memory. The output exceeds the buffer of a pipe, so
         the command is still running after its first line."""
         with subprocess.Popen(
-            self.command("--timeout", "150s", "group", "describe", group, "-o", form),
+            self.command("--timeout", "150s", *args),
             stdout=subprocess.PIPE,
             text=True,
             env=os.environ | memory.reusing_environment(),
@@ -105,3 +108,31 @@ class LargeGroup(Case):
         self.assertTrue(outputs["json"] == json.dumps(shown, indent=2) + "\n", "another layout")
         for key in "offsets", "ownerships":
             self.assertEqual([item["partition"] for item in shown[key]], partitions)
+
+    def test_lists_are_not_kept_as_parsed_json(self):
+        """That takes two kilobytes for each shard. The longer names fill the pipe's buffer."""
+        sizes = {"small": 2000, "large": 8000}
+        self.begin()
+        for name, size in sizes.items():
+            names = [f"shard-{i:020}" for i in range(size)]
+            worker_api.call(self.cluster, "POST", f"/v1/topics/{name}/shards", {"create": names})
+            for at in range(0, size, 500):
+                rows = [{"topic": name, "name": n, "offset": 1} for n in names[at : at + 500]]
+                response = http_api.post(
+                    self.cluster, 1, f"/v1/groups/{name}/seek", {"offsets": rows}
+                )
+                self.assertEqual(response.status, 200, response)
+
+        for line, most_bytes in (
+            ("shard list {}", 1000),
+            ("shard list {} -o json", 1000),
+            ("topic export {}", 1000),
+            ("group export {} -o json", 1000),
+            ("group seek {} --to 0", 6000 if memory.IS_SANITIZED else 3500),
+        ):
+            with self.subTest(line):
+                _, small_peak = self.measure(*line.format("small").split())
+                output, large_peak = self.measure(*line.format("large").split())
+                self.assertEqual(output.count("shard-"), sizes["large"])
+                shard_bytes = (large_peak - small_peak) / (sizes["large"] - sizes["small"])
+                self.assertLess(shard_bytes, most_bytes)
