@@ -15,7 +15,7 @@ from tests.benchmarks import large_state
 from tests.benchmarks.features import steps
 from tests.benchmarks.features.sites import WAIT_S, CaseError, Site, make_node
 from tests.benchmarks.features.steps import Json, Step, admin, ctl, kafka
-from tests.harness import acls, consumers, http_api, logins, programs, quotas, worker_api
+from tests.harness import acls, consumers, groups, http_api, logins, programs, quotas, worker_api
 from tests.integration.libraries import projects
 
 # These examples need no installation, which takes a minute for Python.
@@ -168,6 +168,15 @@ def join_fleet(members: Callable[[int], int]) -> Step:
 @action("workers PUT /v1/groups/g0/members/ID, as all join at once")
 def start_fleet(site: Site) -> None:
     site.start_fleet().tell("start", 0, site.n, site.n)
+
+
+@action("join")
+def join_consumers(site: Site) -> None:
+    state = large_state.LargeState(site.cluster, 1)
+    joined = state.gather("g0", site.n, groups.subscription(["jobs"]))
+    shares = {member: groups.assignment([("jobs", i)]) for i, member in enumerate(joined.members)}
+    with state.connect() as client:
+        client.sync("g0", joined.generation, joined.member, shares, "i0")
 
 
 @action("abandon")

@@ -3,6 +3,7 @@ apart from objects named {new}, so any selection of cases can run."""
 
 import dataclasses
 import functools
+import json
 
 from tests.benchmarks.features import actions as do
 from tests.benchmarks.features.measure import Amount, Case, State, each, never, once
@@ -139,6 +140,14 @@ DELETE_GROUP = admin("DELETE /v1/groups/{new}")
 IMPORT = ctl("group import {new} {file} --execute")
 SEEK = ctl("group seek {new} --to 0 --force --execute")
 FETCH = kafka("OffsetFetch", 7, {"group_id": "g0", "topics": None})
+STARTED = write(
+    lambda s: json.dumps(
+        {
+            "offsets": [{"topic": name, "partition": 0, "offset": 1} for name in s.names("topic")],
+            "started": s.names("topic"),
+        }
+    )
+)
 TOPIC_READS = [
     Case(ctl("group describe g0"), each("^topic-")),
     Case(ctl("group export g0"), each("^topic-")),
@@ -166,6 +175,7 @@ TOPICS = State(
         Case(do.commit_topics("{new}"), each(A_TOPIC, NEW_OFFSETS), after=[DELETE_GROUP]),
         Case(IMPORT, each(A_TOPIC, NEW_OFFSETS), [save(ctl("group export g0"))], [DELETE_GROUP]),
         Case(SEEK, each('"committed":0', NEW_OFFSETS), [do.commit_topics("{new}")], [DELETE_GROUP]),
+        Case(ctl("group import g0 {file} --force"), each("^g0 +topic-"), [STARTED]),
         Case(MAKE_TOPICS, each('"topic":', NEW_TOPICS), after=[DELETE_TOPICS]),
         Case(GROW_TOPICS, each('"partition_count":2', NEW_TOPICS), [MAKE_TOPICS], [DELETE_TOPICS]),
         Case(DELETE_TOPICS, never('"topic":', NEW_TOPICS), [MAKE_TOPICS]),
@@ -194,6 +204,7 @@ FLEET_READS = [
     Case(ctl("shard describe g0 bots/bot-{last} -o json"), once('"committed"')),
     Case(admin("GET /v1/groups/g0/offsets"), each(A_BOT)),
     Case(admin("GET /v1/groups/g0/shards"), each(A_ROW)),
+    Case(admin("GET /v1/groups/g0/shards?sort=partition"), each(A_ROW)),
     Case(admin("GET /v1/groups/g0/health"), once('"health"')),
     Case(admin("POST /v1/groups/g0/plan", {}), once('"move_count"')),
     Case(web(f"/v1/groups/g0?sort=health&{PAGE}"), once('"total"')),
@@ -357,8 +368,10 @@ SHARD_CASES = [
     ),
     Case(ctl("shard create {new}", "bot-{i}"), each(A_BOT, NEW_SHARDS), after=DROP),
     Case(ctl("shard sync {new} cat {file}"), each(A_BOT, NEW_SHARDS), [NAMES], DROP),
+    Case(ctl("shard delete bots", "bot-{i}"), each("would delete the shard")),
+    Case(ctl("group seek g0 --to 0 --force", "bots/bot-{i}"), each(BOT_ROW)),
     on_new_shards(ctl("shard delete {new} --execute", "bot-{i}"), never('"phase":"live"')),
-    on_new_shards(ctl("shard end {new}/bot-0=9"), once('"end":9')),
+    on_new_shards(ctl("shard end {new}", "bot-{i}=9"), each('"end":9')),
     on_new_shards(ctl("shard seal {new}/bot-0=9"), once(SEALED)),
     on_new_shards(ctl("shard split {new}/bot-0=9 --children a,b"), once(SEALED)),
     on_new_shards(ctl("shard merge {new} bot-0=9 bot-1=9 --children c"), once('"name":"c"')),
@@ -391,6 +404,43 @@ MEMBERS = State(
     ],
 )
 JOINS = State("joins", 1000, BOTS, [Case(do.start_fleet, each('"member_id"', GROUP))])
+
+# ---- A classic group, whose Kafka consumers have one partition each ----
+
+CONSUMERS = State(
+    "Kafka consumers",
+    200,
+    [ctl("topic create jobs --partitions {n}"), do.join_consumers],
+    [
+        Case(ctl("group describe g0"), each("^jobs ")),
+        Case(ctl("group members g0"), each(r"^i\d")),
+        Case(GROUP, each('"member_id"')),
+        Case(web(f"/v1/groups/g0/shards?limit={ROWS}"), each(A_ROW, most=ROWS)),
+        Case(web("/v1/groups/g0/overview"), once('"shards_per_cell"')),
+        Case(kafka("DescribeGroups", 5, {"groups": ["g0"]}), each('"member_id"')),
+    ],
+    {"max.connections": 10_000, "group.initial.rebalance.delay.ms": 0},
+)
+
+# ---- Many topics with one named shard each ----
+
+NAMED = State(
+    "named topics",
+    100,
+    [
+        write(lambda s: json.dumps({"topics": dict.fromkeys(s.names("topic"), {"shards": ["a"]})})),
+        APPLY,
+    ],
+    [
+        Case(ctl("export"), each("^  topic-")),
+        Case(
+            APPLY,
+            each('"topic":', NEW_TOPICS),
+            [manifest("topics", "  {}: {{shards: [a]}}\n")],
+            [DELETE_TOPICS],
+        ),
+    ],
+)
 
 # ---- A stream in which each shard but the first two has a parent ----
 
@@ -577,6 +627,8 @@ STATES = [
         )
     ),
     JOINS,
+    CONSUMERS,
+    NAMED,
     STREAM,
     USERS,
     WORK,
