@@ -69,7 +69,8 @@ add_library(raftlog STATIC
     peer/peer_link.c
     peer/peer_listener.c
     peer/peer_message.c
-    peer/peer_pump.c
+    peer/peer_receiver.c
+    peer/peer_sender.c
     peer/peer_socket.c
     peer/peer_status.c
     peer/peer_transport.c

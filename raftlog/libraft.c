@@ -9,8 +9,6 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
 
-enum { CONNECT_RETRY_MS = 100 };
-
 const char *raftlog_libraft_advice(const struct raftlog *log, int error, const char *detail)
 {
     /* libraft has the same code for a truncated file as for a failed system call. */
@@ -70,7 +68,6 @@ bool raftlog_libraft_open(struct raftlog *log, char *message, size_t len)
     /* libraft would put damaged files aside and continue without their entries. */
     raft_uv_set_auto_recovery(&log->io, false);
     raft_uv_set_snapshot_compression(&log->io, false); /* log_snapshot.h compresses */
-    raft_uv_set_connect_retry_delay(&log->io, CONNECT_RETRY_MS);
     log->tracer = (struct raft_tracer){.impl = log, .enabled = true, .emit = on_trace};
     raft_uv_set_tracer(&log->io, &log->tracer);
     char address[24]; /* peer_transport.h says why this is the id */

@@ -8,13 +8,10 @@
 #include "raftlog/peer_exchange.h"
 #include "raftlog/raftlog_state.h"
 #include "rpc/base/ensure.h"
-#include "rpc/base/memory.h"
 
 _Static_assert((int)GUARD_CHUNK_ENTRIES_MAX == (int)PEER_MESSAGE_ENTRIES_MAX &&
                    (int)GUARD_CHUNK_BYTES_MAX == (int)PEER_MESSAGE_ENTRIES_BYTES_MAX,
                "the longest AppendEntries that the guard sends must pass the receiver's checks");
-
-enum { LIBRAFT_KEPT_MESSAGES = 3 }; /* its UV__CLIENT_MAX_PENDING */
 
 /* [peer] may be NULL. */
 static bool is_dialed(const struct raftlog *log, const struct peer *peer)
@@ -113,7 +110,7 @@ static void on_listener_failed(void *ctx, int error)
                  uv_strerror(error));
 }
 
-/* A connection on which a peer sent libraft's messages has ended. */
+/* A connection for libraft's messages has ended. */
 static void on_ended(void *ctx, uint64_t node_id, enum peer_message_error error, const char *reason)
 {
     struct raftlog *log = ctx;
@@ -207,12 +204,12 @@ static void on_dialed(void *ctx, uint64_t node_id, const struct handshake_result
     }
 }
 
-/* Makes libraft dial the peer again before its next message: see send_message(). */
-static void redial(struct peer *peer)
+/* The next message to the peer needs a new connection. */
+static void redial(struct raftlog *log, struct peer *peer, const char *reason)
 {
     if (peer->connected_boot_id != 0) {
         peer->connected_boot_id = 0;
-        peer->redials++;
+        peer_transport_disconnect(&log->transport, peer->id, reason);
     }
 }
 
@@ -229,7 +226,7 @@ static void on_control_dialed(void *ctx, uint64_t node_id, const struct handshak
         bool may_move = log->epoch.number > 0 || config_epoch_find(&log->epoch, node_id) == NULL;
         peers_on_dial_failure(peer, may_move);
     } else if (peer->protection != peer->connected_params.protection) {
-        redial(peer); /* the peer has changed its offer, and closed the old connections */
+        redial(log, peer, "the peer's security settings changed");
     }
 }
 
@@ -239,7 +236,7 @@ static bool find_for_library(void *ctx, uint64_t node_id, struct dial_target *ta
     if (!raftlog_network_find(ctx, node_id, target)) {
         return false;
     }
-    /* libraft dials only when it has no connection to the peer. */
+    /* The transport dials only when it has no connection to the peer. */
     struct peer *peer = raftlog_members_find(log, node_id);
     peer->connected_boot_id = 0;
     return true;
@@ -256,9 +253,15 @@ static void on_library_dialed(void *ctx, uint64_t node_id, const struct handshak
     on_dialed(ctx, node_id, result);
 }
 
-/* libraft never reads from outbound connections, so it detects a peer's restart only after losing
- * two messages. Between followers these would be votes. It reconnects when the address changes, so
- * the address alternates with each restart. */
+/* A machine that loses power closes no connection. After its restart, the next message on the old
+ * connection would be lost, and between followers that is a vote. */
+static void leave_old_process(struct raftlog *log, struct peer *peer)
+{
+    if (peer->connected_boot_id != peer->boot_id) {
+        redial(log, peer, "the peer has restarted");
+    }
+}
+
 static int send_message(struct raft_io *io,
                         struct raft_io_send *request,
                         const struct raft_message *message,
@@ -269,59 +272,25 @@ static int send_message(struct raft_io *io,
     if (peer == NULL) {
         return RAFT_NOCONNECTION;
     }
-    if (peer->connected_boot_id != peer->boot_id) {
-        redial(peer);
-    }
-    struct raft_message copy = *message;
-    copy.server_address = peer->redials % 2 != 0 ? "odd" : "even";
-    return log->send(io, request, &copy, cb);
+    leave_old_process(log, peer);
+    return peer_transport_send(&log->transport, request, message, cb);
+}
+
+static int start(struct raft_io *io,
+                 unsigned tick_ms,
+                 raft_io_tick_cb tick,
+                 raft_io_recv_cb receive)
+{
+    struct raftlog *log = raftlog_of_io(io);
+    peer_transport_start(&log->transport, io, receive);
+    return log->start(io, tick_ms, tick, receive);
 }
 
 void raftlog_network_attach(struct raftlog *log)
 {
-    log->send = log->io.send;
+    log->start = log->io.start;
+    log->io.start = start;
     log->io.send = send_message;
-}
-
-static void on_no_op_sent(struct raft_io_send *request, int status)
-{
-    (void)status;
-    free(request);
-}
-
-/* Sends a message that every node ignores, a rejected vote of term 0. libraft dials for it, unless
- * it is connected. */
-static void send_no_op(struct raftlog *log, uint64_t node_id)
-{
-    struct raft_message message = {.type = RAFT_IO_REQUEST_VOTE_RESULT, .server_id = node_id};
-    struct raft_io_send *request = memory_new(sizeof *request);
-    int rv;
-    if (is_dialed(log, raftlog_members_find(log, node_id))) {
-        rv = send_message(&log->io, request, &message, on_no_op_sent);
-    } else {
-        message.server_address = "none"; /* a new address makes libraft drop what it has queued */
-        rv = log->send(&log->io, request, &message, on_no_op_sent);
-    }
-    if (rv != 0) {
-        free(request);
-    }
-}
-
-/* L23 (pinned entries): after a failed dial, libraft keeps the last messages to that node, and with
- * them their entries. Its table of references then grows with every later entry, for as long as the
- * node is down. So other messages take their place. */
-static void release_unwritten(struct raftlog *log)
-{
-    raft_id id = guard_flow_next_receiver(&log->guard, 0);
-    for (; id != 0; id = guard_flow_next_receiver(&log->guard, id)) {
-        const struct peer *peer = raftlog_members_find(log, id);
-        if (peer != NULL && peer->connected_boot_id != 0) {
-            continue;
-        }
-        for (int i = 0; i < LIBRAFT_KEPT_MESSAGES; i++) {
-            send_no_op(log, id);
-        }
-    }
 }
 
 /* Followers send each other nothing until an election. Connecting in advance keeps the handshakes
@@ -329,21 +298,18 @@ static void release_unwritten(struct raftlog *log)
 static void preconnect(struct raftlog *log)
 {
     for (size_t i = 0; i < log->peers.count; i++) {
-        const struct peer *peer = &log->peers.items[i];
+        struct peer *peer = &log->peers.items[i];
         bool is_reachable = peer->address.port != 0 && peers_is_active(peer, uv_now(log->loop));
         if (is_reachable && peer->id != log->guard.leader_id) {
-            send_no_op(log, peer->id);
+            leave_old_process(log, peer);
+            peer_transport_connect(&log->transport, peer->id);
         }
     }
 }
 
 void raftlog_network_tick(struct raftlog *log)
 {
-    if (!log->is_started || log->is_closing) {
-        return;
-    }
-    release_unwritten(log);
-    if (log->raft.state == RAFT_FOLLOWER) {
+    if (log->is_started && !log->is_closing && log->raft.state == RAFT_FOLLOWER) {
         preconnect(log);
     }
 }
@@ -435,12 +401,12 @@ void raftlog_network_broadcast_status(struct raftlog *log)
     peer_control_set_period(&log->control, log->control.period_ms);
 }
 
-static void revalidate_dialed(const struct raftlog *log, struct peers *peers)
+static void revalidate_dialed(struct raftlog *log, struct peers *peers)
 {
     for (size_t i = 0; i < peers->count; i++) {
         if (!security_params_are_current(&peers->items[i].connected_params,
                                          &log->options.security)) {
-            redial(&peers->items[i]);
+            redial(log, &peers->items[i], "the security settings changed");
         }
     }
 }

@@ -13,7 +13,7 @@ struct raftlog;
 /* Ties the parts of raftlog/peer to [log]; the first step, before libraft is set up. */
 void raftlog_network_init(struct raftlog *log);
 
-/* Wraps io.send() to reconnect to restarted peers. Call after libraft is opened and before
+/* Leads libraft's messages through the transport. Call after libraft is opened and before
  * guard_attach(). */
 void raftlog_network_attach(struct raftlog *log);
 

@@ -63,11 +63,8 @@ struct raftlog {
     struct raft_io io;
     struct raft_tracer tracer;
     struct guard guard;
-    /* The io.send() that network.c wraps. */
-    int (*send)(struct raft_io *,
-                struct raft_io_send *,
-                const struct raft_message *,
-                raft_io_send_cb);
+    /* The io.start() that network.c wraps. */
+    int (*start)(struct raft_io *, unsigned, raft_io_tick_cb, raft_io_recv_cb);
     struct fsm fsm;
     struct snapshot_install install;
     struct entry_cache entry_cache;

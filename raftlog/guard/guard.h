@@ -325,10 +325,6 @@ void guard_leader_died(struct guard *guard, raft_id id);
  * committed, and takes it out of that set. Never call this from within libraft. */
 void guard_broadcast_commit(struct guard *guard);
 
-/* G19 (flow control): the lowest id above [after] of a node to which entries are unwritten; 0:
- * there is none. */
-raft_id guard_flow_next_receiver(const struct guard *guard, raft_id after);
-
 /* The term of an entry of our log; 0: the log does not have it. */
 raft_term guard_verified_term_at(const struct raft_log *log, raft_index index);
 

@@ -17,8 +17,8 @@ struct guard_unwritten {
     struct raft_io_send *inner; /* libraft's */
     raft_io_send_cb cb;
     struct guard *guard;
-    /* An id, and not an index into the configuration. libraft keeps its last messages to a dead
-     * node, and the node that replaces it must not wait for them. */
+    /* An id, and not an index into the configuration. The messages to a dead node wait for a dial,
+     * and the node that replaces it must not wait for them. */
     raft_id to;
     raft_term term;
     raft_index last_index;
@@ -116,19 +116,6 @@ int guard_flow_send(struct guard *guard,
         free(unwritten);
     }
     return rv;
-}
-
-raft_id guard_flow_next_receiver(const struct guard *guard, raft_id after)
-{
-    raft_id next = 0;
-    const struct guard_unwritten *unwritten;
-    LIST_FOREACH (unwritten, &guard->unwritten, link) {
-        bool is_lowest = next == 0 || unwritten->to < next;
-        if (unwritten->to > after && is_lowest) {
-            next = unwritten->to;
-        }
-    }
-    return next;
 }
 
 /* ---- On the follower ---- */

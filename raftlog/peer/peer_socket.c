@@ -117,8 +117,7 @@ void peer_socket_tune(struct peer_socket *socket)
      * milliseconds. */
     uv_tcp_nodelay(tcp, 1);
     uv_tcp_keepalive(tcp, 1, PEER_SOCKET_KEEPALIVE_IDLE_S);
-    /* libraft never reads its outbound connections, and queues writes without limit. Without this
-     * timeout it would keep sending to an unreachable peer for many minutes. */
+    /* Without this timeout, a node would keep sending to an unreachable peer for many minutes. */
     setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
     setsockopt(fd, SOL_SOCKET, SO_PRIORITY, &(int){TC_PRIO_INTERACTIVE}, sizeof(int));
 }

@@ -13,7 +13,6 @@ enum {
     PEER_SOCKET_KEEPALIVE_IDLE_S = 2
 };
 
-/* Without a session it owns nothing, so libraft may close and free it as a stream. */
 struct peer_socket {
     uv_tcp_t tcp; /* the first member */
     struct security_params params;
@@ -41,8 +40,7 @@ bool peer_socket_decrypt(struct peer_socket *socket, struct span *bytes);
 struct buf peer_socket_encrypt(struct peer_socket *socket, struct buf plain);
 
 /* Makes the kernel send small messages at once and before ordinary packets, and notice within
- * seconds that the other machine is gone. libraft would not notice, since it never reads from
- * connections that it has dialed. */
+ * seconds that the other machine is gone. */
 void peer_socket_tune(struct peer_socket *socket);
 
 /* The most bytes that the kernel now puts into one packet of this connection. 0: unknown. */

@@ -1,38 +1,213 @@
 #include "raftlog/peer/peer_transport.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
-#include "raftlog/peer/dial.h"
-#include "raftlog/peer/peer_socket.h"
+#include "raftlog/peer/peer_receiver.h"
+#include "raftlog/peer/peer_sender.h"
+#include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 
-struct transport_dial {
-    LIST_ENTRY(transport_dial) link;
+/* One for each node that has been dialed, until the transport closes. */
+struct transport_outbound {
+    LIST_ENTRY(transport_outbound) link;
     struct peer_transport *transport;
-    struct raft_uv_connect *request;
     uint64_t node_id;
-    struct dial *dial;
+    struct peer_sender sender;
+    struct dial *dial; /* NULL: none is running */
+    uv_timer_t retry;
+    bool awaits_retry;
 };
 
-struct transport_pump {
-    LIST_ENTRY(transport_pump) link;
+struct transport_inbound {
+    LIST_ENTRY(transport_inbound) link;
     struct peer_transport *transport;
     uint64_t node_id;
     struct security_params params;
-    struct peer_pump *pump;
+    struct peer_receiver *receiver;
 };
 
 static void maybe_closed(struct peer_transport *transport)
 {
-    bool awaits_close = transport->is_closing && transport->closed != NULL;
-    bool is_idle = LIST_EMPTY(&transport->dials) && LIST_EMPTY(&transport->pumps);
-    if (awaits_close && is_idle) {
-        raft_uv_transport_close_cb closed = transport->closed;
-        transport->closed = NULL;
-        closed(&transport->raft);
+    bool is_idle = LIST_EMPTY(&transport->outbound) && LIST_EMPTY(&transport->inbound);
+    if (transport->is_closing && is_idle) {
+        transport->closed(&transport->raft);
     }
 }
+
+/* ---- Outbound connections ---- */
+
+static void dial_if_needed(struct transport_outbound *out);
+
+static void on_retry(uv_timer_t *timer)
+{
+    struct transport_outbound *out = timer->data;
+    out->awaits_retry = false;
+    dial_if_needed(out);
+}
+
+static void on_dialed(void *ctx, const struct handshake_result *result)
+{
+    struct transport_outbound *out = ctx;
+    struct peer_transport *transport = out->transport;
+    transport->dialed(transport->ctx, out->node_id, result);
+    out->dial = NULL;
+    if (result->socket != NULL) {
+        peer_sender_attach(&out->sender, result->socket);
+        return;
+    }
+    peer_sender_keep_only_votes(&out->sender);
+    out->awaits_retry = true;
+    uv_timer_start(&out->retry, on_retry, PEER_TRANSPORT_RETRY_MS, 0);
+}
+
+static void dial_if_needed(struct transport_outbound *out)
+{
+    if (out->sender.socket != NULL || out->dial != NULL || out->awaits_retry) {
+        return;
+    }
+    struct peer_transport *transport = out->transport;
+    struct dial_target target;
+    if (!transport->find(transport->ctx, out->node_id, &target)) {
+        peer_sender_drop(&out->sender, "the node has no address");
+        return;
+    }
+    out->dial = dial_start(transport->loop, &target, HELLO_RAFT, transport->self, on_dialed, out);
+}
+
+static void on_sender_ended(void *ctx, const char *reason)
+{
+    const struct transport_outbound *out = ctx;
+    struct peer_transport *transport = out->transport;
+    if (!transport->is_closing) {
+        transport->ended(transport->ctx, out->node_id, PEER_MESSAGE_OK, reason);
+    }
+}
+
+static void on_retry_closed(uv_handle_t *timer)
+{
+    struct transport_outbound *out = timer->data;
+    struct peer_transport *transport = out->transport;
+    LIST_REMOVE(out, link);
+    free(out);
+    maybe_closed(transport);
+}
+
+static void on_sender_closed(void *ctx)
+{
+    struct transport_outbound *out = ctx;
+    uv_close((uv_handle_t *)&out->retry, on_retry_closed);
+}
+
+static struct transport_outbound *find_outbound(const struct peer_transport *transport,
+                                                uint64_t node_id)
+{
+    struct transport_outbound *out;
+    LIST_FOREACH (out, &transport->outbound, link) {
+        if (out->node_id == node_id) {
+            return out;
+        }
+    }
+    return NULL;
+}
+
+static struct transport_outbound *find_or_add_outbound(struct peer_transport *transport,
+                                                       uint64_t node_id)
+{
+    static const struct peer_sender_events events = {on_sender_ended, on_sender_closed};
+    struct transport_outbound *out = find_outbound(transport, node_id);
+    if (out == NULL) {
+        out = memory_new(sizeof *out);
+        *out = (struct transport_outbound){.transport = transport, .node_id = node_id};
+        peer_sender_init(&out->sender, transport->loop, &events, out);
+        ensure(uv_timer_init(transport->loop, &out->retry) == 0);
+        out->retry.data = out;
+        LIST_INSERT_HEAD(&transport->outbound, out, link);
+    }
+    return out;
+}
+
+int peer_transport_send(struct peer_transport *transport,
+                        struct raft_io_send *request,
+                        const struct raft_message *message,
+                        raft_io_send_cb cb)
+{
+    if (transport->is_closing) {
+        return RAFT_NOCONNECTION;
+    }
+    struct transport_outbound *out = find_or_add_outbound(transport, message->server_id);
+    peer_sender_send(&out->sender, request, message, cb);
+    dial_if_needed(out);
+    return 0;
+}
+
+void peer_transport_connect(struct peer_transport *transport, uint64_t node_id)
+{
+    ensure(!transport->is_closing);
+    dial_if_needed(find_or_add_outbound(transport, node_id));
+}
+
+void peer_transport_disconnect(struct peer_transport *transport,
+                               uint64_t node_id,
+                               const char *reason)
+{
+    struct transport_outbound *out = find_outbound(transport, node_id);
+    if (out != NULL && out->sender.socket != NULL) {
+        peer_sender_drop(&out->sender, reason);
+    }
+}
+
+/* ---- Inbound connections ---- */
+
+static void on_received(void *ctx, struct raft_message *message)
+{
+    const struct transport_inbound *in = ctx;
+    in->transport->receive(in->transport->io, message);
+}
+
+static void on_receiver_ended(void *ctx, enum peer_message_error error, const char *reason)
+{
+    struct transport_inbound *in = ctx;
+    struct peer_transport *transport = in->transport;
+    LIST_REMOVE(in, link);
+    if (!transport->is_closing) {
+        transport->ended(transport->ctx, in->node_id, error, reason);
+    }
+    free(in);
+    maybe_closed(transport);
+}
+
+void peer_transport_accept(struct peer_transport *transport, const struct handshake_result *result)
+{
+    static const struct peer_receiver_events events = {on_received, on_receiver_ended};
+    if (transport->is_closing || transport->receive == NULL) {
+        peer_socket_close(result->socket); /* we have not started yet: the peer tries again */
+        return;
+    }
+    uint64_t node_id = result->peer.node_id;
+    struct transport_inbound *old;
+    LIST_FOREACH (old, &transport->inbound, link) {
+        if (old->node_id == node_id) {
+            peer_receiver_stop(old->receiver, "replaced by a newer connection");
+        }
+    }
+
+    struct transport_inbound *in = memory_new(sizeof *in);
+    *in = (struct transport_inbound){
+        .transport = transport, .node_id = node_id, .params = result->socket->params};
+    struct peer_message_sender sender = {node_id, transport->configuration};
+    in->receiver = peer_receiver_start(result->socket, sender, result->leftover, &events, in);
+    LIST_INSERT_HEAD(&transport->inbound, in, link);
+}
+
+void peer_transport_revalidate(struct peer_transport *transport)
+{
+    struct transport_inbound *in;
+    LIST_FOREACH (in, &transport->inbound, link) {
+        if (!security_params_are_current(&in->params, transport->self->security)) {
+            peer_receiver_stop(in->receiver, "the security settings changed");
+        }
+    }
+}
+
+/* ---- Lifecycle ---- */
 
 static int on_init(struct raft_uv_transport *raft, raft_id id, const char *address)
 {
@@ -44,123 +219,9 @@ static int on_init(struct raft_uv_transport *raft, raft_id id, const char *addre
 
 static int on_listen(struct raft_uv_transport *raft, raft_uv_accept_cb accept)
 {
-    struct peer_transport *transport = raft->impl;
-    transport->accept = accept;
+    (void)raft;
+    (void)accept;
     return 0;
-}
-
-static void on_pump_ended(void *ctx,
-                          uint64_t peer_id,
-                          enum peer_message_error error,
-                          const char *reason)
-{
-    struct transport_pump *pump = ctx;
-    struct peer_transport *transport = pump->transport;
-    LIST_REMOVE(pump, link);
-    if (!transport->is_closing) {
-        transport->ended(transport->ctx, peer_id, error, reason);
-    }
-    free(pump);
-    maybe_closed(transport);
-}
-
-/* Takes ownership of result->socket, and ends an older pump of the same peer and direction. Returns
- * libraft's end, or NULL. */
-static uv_stream_t *start_pump(struct peer_transport *transport,
-                               const struct handshake_result *result)
-{
-    uint64_t node_id = result->peer.node_id;
-    struct security_params params = result->socket->params;
-    struct transport_pump *old;
-    LIST_FOREACH (old, &transport->pumps, link) {
-        if (old->node_id == node_id && old->params.role == params.role) {
-            peer_pump_stop(old->pump, "replaced by a newer connection");
-        }
-    }
-    struct transport_pump *pump = memory_new(sizeof *pump);
-    *pump = (struct transport_pump){.transport = transport, .node_id = node_id, .params = params};
-    uv_stream_t *far = NULL;
-    pump->pump = peer_pump_start(result->socket, node_id, transport->configuration,
-                                 result->leftover, &far, on_pump_ended, pump);
-    if (pump->pump == NULL) {
-        free(pump);
-        transport->ended(transport->ctx, node_id, PEER_MESSAGE_OK, "out of file descriptors");
-        return NULL;
-    }
-    LIST_INSERT_HEAD(&transport->pumps, pump, link);
-    return far;
-}
-
-static void on_dialed(void *ctx, const struct handshake_result *result)
-{
-    struct transport_dial *dial = ctx;
-    struct peer_transport *transport = dial->transport;
-    LIST_REMOVE(dial, link);
-    transport->dialed(transport->ctx, dial->node_id, result);
-    uv_stream_t *stream = NULL;
-    if (result->socket != NULL) {
-        /* Inbound messages always need a pump, which validates them: N1 (trusted messages).
-         * Outbound ones need it only for TLS. */
-        if (result->socket->params.protection == RAFTLOG_PLAIN) {
-            stream = peer_socket_stream(result->socket);
-        } else {
-            stream = start_pump(transport, result);
-        }
-    }
-
-    int status = 0;
-    if (stream == NULL) {
-        status = result->error == UV_ECANCELED ? RAFT_CANCELED : RAFT_NOCONNECTION;
-    }
-    dial->request->cb(dial->request, stream, status);
-    free(dial);
-    maybe_closed(transport);
-}
-
-static int on_connect(struct raft_uv_transport *raft,
-                      struct raft_uv_connect *request,
-                      raft_id id,
-                      const char *address,
-                      raft_uv_connect_cb cb)
-{
-    (void)address;
-    struct peer_transport *transport = raft->impl;
-    struct dial_target target;
-    if (!transport->find(transport->ctx, id, &target)) {
-        return RAFT_NOCONNECTION;
-    }
-    struct transport_dial *dial = memory_new(sizeof *dial);
-    *dial = (struct transport_dial){.transport = transport, .request = request, .node_id = id};
-    LIST_INSERT_HEAD(&transport->dials, dial, link);
-    request->cb = cb;
-    dial->dial = dial_start(transport->loop, &target, HELLO_RAFT, transport->self, on_dialed, dial);
-    return 0;
-}
-
-void peer_transport_accept(struct peer_transport *transport, const struct handshake_result *result)
-{
-    if (transport->is_closing || transport->accept == NULL) {
-        peer_socket_close(result->socket); /* we have not started yet: the peer tries again */
-        return;
-    }
-    uint64_t node_id = result->peer.node_id;
-    uv_stream_t *far = start_pump(transport, result);
-    if (far != NULL) {
-        char address[24];
-        snprintf(address, sizeof address, "%" PRIu64, node_id);
-        transport->accept(&transport->raft, node_id, address, far);
-    }
-}
-
-void peer_transport_revalidate(struct peer_transport *transport)
-{
-    struct transport_pump *pump;
-    LIST_FOREACH (pump, &transport->pumps, link) {
-        if (pump->params.role == HELLO_ACCEPTOR &&
-            !security_params_are_current(&pump->params, transport->self->security)) {
-            peer_pump_stop(pump->pump, "the security settings changed");
-        }
-    }
 }
 
 static void on_close(struct raft_uv_transport *raft, raft_uv_transport_close_cb closed)
@@ -168,28 +229,35 @@ static void on_close(struct raft_uv_transport *raft, raft_uv_transport_close_cb 
     struct peer_transport *transport = raft->impl;
     transport->is_closing = true;
     transport->closed = closed;
-    for (struct transport_dial *dial = LIST_FIRST(&transport->dials); dial != NULL;) {
-        struct transport_dial *next = LIST_NEXT(dial, link);
-        dial_cancel(dial->dial); /* unlinks and frees it */
-        dial = next;
+    struct transport_outbound *out;
+    LIST_FOREACH (out, &transport->outbound, link) {
+        if (out->dial != NULL) {
+            dial_cancel(out->dial); /* this starts the retry timer, so it comes first */
+        }
+        uv_timer_stop(&out->retry);
+        peer_sender_close(&out->sender);
     }
-    struct transport_pump *pump;
-    LIST_FOREACH (pump, &transport->pumps, link) {
-        peer_pump_stop(pump->pump, "closing");
+    struct transport_inbound *in;
+    LIST_FOREACH (in, &transport->inbound, link) {
+        peer_receiver_stop(in->receiver, "closing");
     }
     maybe_closed(transport);
 }
 
 void peer_transport_init(struct peer_transport *transport)
 {
-    transport->accept = NULL;
-    LIST_INIT(&transport->dials);
-    LIST_INIT(&transport->pumps);
-    transport->closed = NULL;
+    transport->receive = NULL;
+    LIST_INIT(&transport->outbound);
+    LIST_INIT(&transport->inbound);
     transport->is_closing = false;
-    transport->raft = (struct raft_uv_transport){.impl = transport,
-                                                 .init = on_init,
-                                                 .listen = on_listen,
-                                                 .connect = on_connect,
-                                                 .close = on_close};
+    transport->raft = (struct raft_uv_transport){
+        .impl = transport, .init = on_init, .listen = on_listen, .close = on_close};
+}
+
+void peer_transport_start(struct peer_transport *transport,
+                          struct raft_io *io,
+                          raft_io_recv_cb receive)
+{
+    transport->io = io;
+    transport->receive = receive;
 }

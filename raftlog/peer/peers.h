@@ -50,7 +50,6 @@ struct peer {
     /* libraft's connection to the peer leads to this process; 0: there is none. */
     uint64_t connected_boot_id;
     struct security_params connected_params;
-    unsigned redials;                /* forced reconnects */
     struct report_limit unreachable; /* log lines */
     struct report_limit rejected;
     struct report_limit broken;

@@ -24,6 +24,7 @@ add_executable(test_raftlog
     test_order.c
     test_peer_frame.c
     test_peer_listener.c
+    test_peer_sender.c
     test_posix_fallocate.c
     test_raft_dir.c
     test_raft_crc.c
@@ -39,7 +40,8 @@ add_executable(test_raftlog
     test_truncation.c)
 target_link_libraries(test_raftlog PRIVATE raftlog raft_library PkgConfig::CRITERION)
 target_link_options(test_raftlog PRIVATE
-    LINKER:--wrap=fsync,--wrap=raft_apply,--wrap=raft_barrier,--wrap=raft_start,--wrap=raft_transfer)
+    LINKER:--wrap=fsync,--wrap=raft_apply,--wrap=raft_barrier,--wrap=raft_start,--wrap=raft_transfer
+    LINKER:--wrap=peer_transport_disconnect)
 add_test(NAME raftlog.unit COMMAND test_raftlog)
 
 # These need the library's own start and barrier.

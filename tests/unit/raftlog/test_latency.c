@@ -1,6 +1,5 @@
 /* A failover waits for no tick and no handshake, and loses no message to an old connection. */
 #include <criterion/criterion.h>
-#include <stdio.h>
 
 #include "raftlog/guard/guard_rules.h"
 #include "raftlog/network.h"
@@ -105,91 +104,88 @@ Test(lz4_speed, a_follower_learns_of_a_commit_once_when_it_has_the_entry)
     node.guard.raft = NULL;
 }
 
-/* As libraft does, this dials again if the address is another one. Returns 1 if so. */
-static int on_send(struct raft_io *io,
-                   struct raft_io_send *request,
-                   const struct raft_message *message,
-                   raft_io_send_cb cb)
+static unsigned dialed; /* a bit for each id */
+
+/* The transport asks this when it wants a connection. */
+static bool on_find(void *ctx, uint64_t node_id, struct dial_target *target)
 {
-    static char address[24];
-    (void)io;
-    (void)request;
-    (void)cb;
-    bool is_other = strcmp(address, message->server_address) != 0;
-    snprintf(address, sizeof address, "%s", message->server_address);
-    return is_other;
+    (void)ctx;
+    (void)target;
+    dialed |= 1u << node_id;
+    return false;
 }
 
-static bool is_dialed(void)
+static unsigned disconnects;
+
+void __real_peer_transport_disconnect(struct peer_transport *transport,
+                                      uint64_t id,
+                                      const char *why);
+void __wrap_peer_transport_disconnect(struct peer_transport *transport,
+                                      uint64_t id,
+                                      const char *why);
+void __wrap_peer_transport_disconnect(struct peer_transport *transport,
+                                      uint64_t id,
+                                      const char *why)
 {
-    struct raft_message message = {.server_id = 2, .server_address = "2"};
-    return node.io.send(&node.io, NULL, &message, NULL) == 1;
+    disconnects++;
+    __real_peer_transport_disconnect(transport, id, why);
 }
 
-static void connect_to(uint64_t boot_id)
+static unsigned dialed_by_tick_as(unsigned short state)
 {
-    static struct peer_socket socket;
-    node.transport.dialed(&node, 2,
-                          &(struct handshake_result){.socket = &socket, .peer.boot_id = boot_id});
-}
-
-Test(lz4_speed, a_peer_that_was_restarted_is_dialed_anew)
-{
-    static struct peer peer = {.id = 2, .address.port = 1, .boot_id = 1};
-    node.peers = (struct peers){&peer, 1};
-    node.io.send = on_send;
-    node.is_closing = true; /* so that a hello has no other effect */
-    raftlog_network_init(&node);
-    raftlog_network_attach(&node);
-    for (; peer.boot_id < 4; peer.boot_id++) {
-        cr_assert(is_dialed());
-        cr_assert_not(is_dialed());
-        connect_to(peer.boot_id);
-        cr_assert_not(is_dialed());
-    }
-    node.transport.find(&node, 2, &(struct dial_target){0});
-    cr_assert_not(is_dialed(), "the library has noticed it by itself");
-}
-
-static unsigned preconnected; /* a bit for each id */
-
-static int on_greeting(struct raft_io *io,
-                       struct raft_io_send *request,
-                       const struct raft_message *message,
-                       raft_io_send_cb cb)
-{
-    (void)io;
-    cr_assert_eq(message->type, RAFT_IO_REQUEST_VOTE_RESULT);
-    cr_assert(message->request_vote_result.term == 0 && !message->request_vote_result.vote_granted);
-    preconnected |= 1u << message->server_id;
-    cb(request, 0);
-    return 0;
-}
-
-static unsigned preconnected_as(unsigned short state)
-{
-    preconnected = 0;
+    dialed = 0;
     node.raft.state = state;
     raftlog_network_tick(&node);
-    return preconnected;
+    return dialed;
 }
 
-Test(lz4_speed, a_follower_greets_the_other_followers_that_it_hears)
+static void open_network(struct peer *peers, size_t count)
 {
     static uv_loop_t loop;
+    cr_assert_eq(uv_loop_init(&loop), 0);
+    node.loop = &loop;
+    node.peers = (struct peers){peers, count};
+    for (size_t i = 0; i < count; i++) {
+        peers[i].last_seen_ms = uv_now(&loop);
+    }
+    raftlog_network_init(&node);
+    node.transport.find = on_find;
+}
+
+Test(lz4_speed, the_connection_to_a_peer_that_was_restarted_is_given_up)
+{
+    static struct peer peer = {
+        .id = 2, .address.port = 1, .is_known = true, .boot_id = 1, .connected_boot_id = 1};
+    open_network(&peer, 1);
+    node.is_started = true;
+    dialed_by_tick_as(RAFT_FOLLOWER);
+    cr_assert_eq(disconnects, 0);
+    peer.boot_id = 2;
+    dialed_by_tick_as(RAFT_FOLLOWER);
+    cr_assert_eq(disconnects, 1);
+    dialed_by_tick_as(RAFT_FOLLOWER);
+    cr_assert_eq(disconnects, 1, "the next connection is kept");
+
+    static struct raft_io_send request;
+    struct raft_message vote = {.type = RAFT_IO_REQUEST_VOTE_RESULT, .server_id = 2};
+    peer.connected_boot_id = 1;
+    raftlog_network_attach(&node);
+    cr_assert_eq(node.io.send(&node.io, &request, &vote, NULL), 0);
+    cr_assert_eq(disconnects, 2, "also before a message");
+}
+
+Test(lz4_speed, a_follower_dials_the_other_followers_that_it_hears)
+{
     static struct peer peers[] = {{.id = 2, .address.port = 1, .is_known = true},
                                   {.id = 3, .address.port = 1, .is_known = true},
                                   {.id = 4, .address.port = 1},
                                   {.id = 5, .is_known = true}};
-    node.loop = &loop;
-    node.peers = (struct peers){peers, 4};
+    open_network(peers, 4);
     node.guard.leader_id = 2;
-    node.io.send = on_greeting;
-    raftlog_network_attach(&node);
-    cr_assert_eq(preconnected_as(RAFT_FOLLOWER), 0, "the library has not started");
+    cr_assert_eq(dialed_by_tick_as(RAFT_FOLLOWER), 0, "the library has not started");
     node.is_started = true;
-    cr_assert_eq(preconnected_as(RAFT_FOLLOWER), 1u << 3);
-    cr_assert_eq(preconnected_as(RAFT_LEADER), 0);
+    cr_assert_eq(dialed_by_tick_as(RAFT_FOLLOWER), 1u << 3);
+    cr_assert_eq(dialed_by_tick_as(RAFT_LEADER), 0);
     node.is_closing = true;
-    cr_assert_eq(preconnected_as(RAFT_FOLLOWER), 0);
+    cr_assert_eq(dialed_by_tick_as(RAFT_FOLLOWER), 0);
 }

@@ -3,7 +3,7 @@
  *   node.c         machines: power, clocks, process faults
  *   process.c      one rosterd process: fibers, descriptors, memory
  *   loop.c         libuv: loop, timers, check, prepare, signals
- *   stream.c       libuv: TCP and pipes
+ *   stream.c       libuv: TCP
  *   pool.c         libuv: thread pool
  *   files.c        POSIX file calls and uv_fs_*
  *   system.c       clocks, random numbers, exit and other POSIX calls
@@ -183,7 +183,7 @@ void loop_handle_stop(uv_handle_t *handle);
 struct endpoint;
 struct listener;
 
-/* A socket of a process, which a uv_tcp_t or uv_pipe_t uses. */
+/* A socket of a process, which a uv_tcp_t uses. */
 struct socket {
     struct process *process;
     struct socket *next, **link; /* of its process */
@@ -233,8 +233,6 @@ struct endpoint *endpoint_connect(int from_host,
                                   int to_host,
                                   uint16_t port,
                                   struct endpoint_owner owner);
-/* Two ends in one process. */
-void endpoint_pair(struct endpoint *ends[2]);
 void endpoint_own(struct endpoint *endpoint, struct endpoint_owner owner);
 void endpoint_set_timeouts(struct endpoint *endpoint, int64_t user_timeout_us, int keepalive_s);
 enum endpoint_state endpoint_state(const struct endpoint *endpoint);

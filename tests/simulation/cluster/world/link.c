@@ -215,8 +215,8 @@ unsigned network_break(int a, int b)
     for (struct connection *connection = tcp_first(); connection != NULL; connection = next) {
         next = connection->next_all;
         struct endpoint *ends = connection->ends;
-        if (connection->is_local || !is_between(connection, a, b) ||
-            ends[1].state != ENDPOINT_OPEN || ends[0].state != ENDPOINT_OPEN) {
+        if (!is_between(connection, a, b) || ends[1].state != ENDPOINT_OPEN ||
+            ends[0].state != ENDPOINT_OPEN) {
             continue;
         }
         count++;

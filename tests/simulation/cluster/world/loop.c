@@ -403,7 +403,7 @@ static void run_closing(uv_loop_t *uv)
     while (handle != NULL) {
         uv_handle_t *next = handle->next_closing;
         handle->flags |= HANDLE_CLOSED;
-        if (handle->type == UV_TCP || handle->type == UV_NAMED_PIPE) {
+        if (handle->type == UV_TCP) {
             socket_finish_close((uv_stream_t *)handle);
         }
         if (handle->close_cb != NULL) {

@@ -1,4 +1,4 @@
-/* libuv's TCP sockets and pipes above endpoints, as in stream.c of libuv 1.44. */
+/* libuv's TCP sockets above endpoints, as in stream.c of libuv 1.44. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -109,36 +109,6 @@ int uv_tcp_init(uv_loop_t *uv, uv_tcp_t *tcp)
 {
     init_stream(uv, (uv_stream_t *)tcp, UV_TCP);
     attach((uv_stream_t *)tcp, new_socket());
-    return 0;
-}
-
-int uv_pipe_init(uv_loop_t *uv, uv_pipe_t *pipe, int ipc)
-{
-    ensure(ipc == 0);
-    init_stream(uv, (uv_stream_t *)pipe, UV_NAMED_PIPE);
-    return 0;
-}
-
-int uv_socketpair(int type, int protocol, uv_os_sock_t fds[2], int flags0, int flags1)
-{
-    struct endpoint *ends[2];
-    ensure(type == SOCK_STREAM && protocol == 0 && flags0 == flags1);
-    process_step();
-    endpoint_pair(ends);
-    for (int i = 0; i < 2; i++) {
-        struct socket *socket = new_socket();
-        set_endpoint(socket, ends[i]);
-        take_descriptor(socket);
-        fds[i] = socket->fd;
-    }
-    return 0;
-}
-
-int uv_pipe_open(uv_pipe_t *pipe, uv_file fd)
-{
-    struct descriptor *descriptor = descriptor_get(fd);
-    ensure(descriptor != NULL && descriptor->kind == DESCRIPTOR_SOCKET);
-    attach((uv_stream_t *)pipe, descriptor->socket);
     return 0;
 }
 

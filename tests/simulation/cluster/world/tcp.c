@@ -59,7 +59,7 @@ static uint16_t take_port(int host)
     return port;
 }
 
-struct connection *tcp_new_connection(int from, int to, uint16_t port)
+static struct connection *new_connection(int from, int to, uint16_t port)
 {
     struct connection *connection = heap_world_calloc(sizeof *connection);
     connection->number = ++tcp.next_number;
@@ -225,7 +225,7 @@ static void acknowledge(struct endpoint *end)
     end->retry_us = RETRY_LEAST_US;
 }
 
-void tcp_put_received(struct endpoint *to, const struct segment *segment)
+static void put_received(struct endpoint *to, const struct segment *segment)
 {
     if (to->received_at == to->received_end) {
         to->received_at = to->received_end = 0;
@@ -259,7 +259,7 @@ static void take(struct endpoint *to, const struct segment *segment)
     if (segment->is_fin) {
         to->has_fin = true;
     } else {
-        tcp_put_received(to, segment);
+        put_received(to, segment);
     }
     to->received_us = world_now_us();
 }
@@ -347,11 +347,8 @@ void tcp_send_segment(struct endpoint *end, const void *bytes, size_t len, bool 
     if (len > 0) {
         memcpy(segment->bytes, bytes, len);
     }
-    int64_t at_us = world_now_us();
-    if (!end->connection->is_local) {
-        at_us = link_transmit(end->host, end->peer->host, len);
-        at_us += link_latency_us(end->host, end->peer->host);
-    }
+    int64_t at_us = link_transmit(end->host, end->peer->host, len);
+    at_us += link_latency_us(end->host, end->peer->host);
     segment->arrives_us = at_us > end->last_arrival_us ? at_us : end->last_arrival_us;
     end->last_arrival_us = segment->arrives_us;
     *end->last = segment;
@@ -489,7 +486,7 @@ struct endpoint *endpoint_connect(int from_host,
                                   uint16_t port,
                                   struct endpoint_owner owner)
 {
-    struct connection *connection = tcp_new_connection(from_host, to_host, port);
+    struct connection *connection = new_connection(from_host, to_host, port);
     struct endpoint *end = &connection->ends[0];
     end->owner = owner;
     end->is_owned = true;
@@ -530,8 +527,7 @@ static void on_keepalive(void *ctx, uint64_t what)
 
 void tcp_watch_keepalive(struct endpoint *end)
 {
-    if (end->keepalive_us > 0 && end->keepalive_event == 0 && end->state == ENDPOINT_OPEN &&
-        !end->connection->is_local) {
+    if (end->keepalive_us > 0 && end->keepalive_event == 0 && end->state == ENDPOINT_OPEN) {
         end->keepalive_event = world_after(end->keepalive_us, on_keepalive, end, 0);
     }
 }

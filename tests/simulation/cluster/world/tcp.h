@@ -60,7 +60,6 @@ struct connection {
     struct connection *next_queued;
     int tries; /* of SYN */
     uint64_t syn_event;
-    bool is_local;
 };
 
 struct listener {
@@ -74,7 +73,6 @@ struct listener {
 
 /* ---- tcp.c ---- */
 
-struct connection *tcp_new_connection(int from, int to, uint16_t port);
 /* Forgets the segments that were sent and are not acknowledged. */
 void tcp_free_segments(struct endpoint *end);
 /* Frees the connection if nobody owns it and nothing is in flight. */
@@ -85,7 +83,6 @@ void tcp_notify(struct endpoint *end);
 void tcp_break(struct endpoint *end, int error);
 /* Sends an RST from the other end to this one. */
 void tcp_send_reset(struct endpoint *to);
-void tcp_put_received(struct endpoint *to, const struct segment *segment);
 /* Continues the segments that waited. */
 void tcp_resume(struct endpoint *end);
 void tcp_send_segment(struct endpoint *end, const void *bytes, size_t len, bool is_fin);
