@@ -33,6 +33,7 @@ add_library(raftlog STATIC
     disk/raft_segment.c
     disk/sector_file.c
     disk/truncation.c
+    disk/write_thread.c
     guard/guard.c
     guard/guard_acks.c
     guard/guard_apply_budget.c

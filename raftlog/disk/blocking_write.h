@@ -1,9 +1,10 @@
-/* Makes libraft write its log with pwrite() in libuv's thread pool, instead of with kernel AIO.
+/* Makes libraft write its log with pwrite() in another thread, instead of with kernel AIO.
  *
  * libraft would call io_submit() on the loop's thread. Despite RWF_NOWAIT, that call may wait for
  * the file system's journal, so a stalled disk would stop the whole node (L13, blocked loop). The
  * linker therefore redirects five of libraft's internal functions to blocking_write.c (RAFT_WRAPS
- * in raftlog/CMakeLists.txt). Without O_DIRECT, writes go through the page cache.
+ * in raftlog/CMakeLists.txt). As with AIO, an eventfd tells libraft that a write has completed.
+ * Without O_DIRECT, writes go through the page cache.
  *
  * Durability is the same in both cases: libraft opens segments with O_DSYNC, and starts a write
  * only when the previous one has completed. So a power loss can only reorder the sectors of the

@@ -135,6 +135,12 @@ ssize_t __wrap_read(int fd, void *bytes, size_t len)
         memcpy(bytes, secret, n);
         return (ssize_t)n;
     }
+    if (descriptor->kind == DESCRIPTOR_EVENT) {
+        ensure(len == sizeof descriptor->count && descriptor->count > 0);
+        memcpy(bytes, &descriptor->count, len);
+        descriptor->count = 0;
+        return (ssize_t)len;
+    }
     long got = disk_read(descriptor->file, bytes, len);
     return got < 0 ? posix(got) : got;
 }
@@ -161,6 +167,12 @@ static long write_at(int fd, const void *bytes, size_t len, int64_t offset)
 
 ssize_t __wrap_write(int fd, const void *bytes, size_t len)
 {
+    struct descriptor *descriptor = descriptor_get(fd);
+    if (descriptor != NULL && descriptor->kind == DESCRIPTOR_EVENT) {
+        descriptor->count++;
+        loop_wake(process_current());
+        return (ssize_t)len;
+    }
     long written = write_at(fd, bytes, len, -1);
     return written < 0 ? posix(written) : written;
 }

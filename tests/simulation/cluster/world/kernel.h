@@ -4,7 +4,7 @@
  *   process.c      one rosterd process: fibers, descriptors, memory
  *   loop.c         libuv: loop, timers, check, prepare, signals
  *   stream.c       libuv: TCP
- *   pool.c         libuv: thread pool
+ *   pool.c         libuv: thread pool; the thread that writes the log
  *   files.c        POSIX file calls and uv_fs_*
  *   system.c       clocks, random numbers, exit and other POSIX calls
  *   disk.c         file operations; memfs.c: contents; disk_damage.c: corruption
@@ -47,7 +47,7 @@ enum descriptor_kind {
     DESCRIPTOR_FREE,
     DESCRIPTOR_FILE,
     DESCRIPTOR_SOCKET,
-    DESCRIPTOR_EVENT, /* an eventfd, which libraft creates and nothing signals */
+    DESCRIPTOR_EVENT, /* an eventfd, through which libraft learns that a write has completed */
     DESCRIPTOR_NULL   /* /dev/null */
 };
 
@@ -58,7 +58,8 @@ struct descriptor {
     enum descriptor_kind kind;
     struct disk_handle *file;
     struct socket *socket;
-    uint64_t count; /* of the file with the peers' secret: 1 until it has been read */
+    uint64_t
+        count; /* of an eventfd; of the file with the peers' secret: 1 until it has been read */
 };
 
 /* Code that runs in a fiber of a process. */

@@ -291,7 +291,7 @@ static bool is_readable(const uv_poll_t *poll)
     if (descriptor != NULL && descriptor->kind == DESCRIPTOR_SOCKET) {
         return listener_has_waiting(descriptor->socket->listener);
     }
-    return false;
+    return descriptor != NULL && descriptor->kind == DESCRIPTOR_EVENT && descriptor->count > 0;
 }
 
 static uv_poll_t *find_readable(struct loop *loop)

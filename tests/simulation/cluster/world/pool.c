@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftlog/disk/write_thread.h"
 #include "rpc/base/ensure.h"
 #include "tests/simulation/cluster/world/kernel.h"
 
@@ -119,6 +120,24 @@ int uv_thread_join(uv_thread_t *thread)
 {
     (void)thread;
     return 0;
+}
+
+/* ---- In place of raftlog/disk/write_thread.c ---- */
+
+void write_thread_start(void)
+{
+}
+
+static void run_write(void *arg)
+{
+    struct write_thread_job *job = arg;
+    job->run(job);
+}
+
+/* A log has one write in flight, so no queue is needed. */
+void write_thread_submit(struct write_thread_job *job)
+{
+    process_start_task(process_current(), run_write, job, world_now_us() + short_wait_us());
 }
 
 /* ---- Names ---- */
