@@ -49,21 +49,15 @@ TABLES = {
     ),
     "state": ("contents", ("state_mib", "leader_mib")),
 }
-# For each table of ratios: the system by which it divides, and each column's workload and figure.
+# For each column of the ratios: Roster's row, the workload and the figure.
 RATIOS = {
-    "ratios": (
-        "Roster",
-        [
-            ("commit-1", "rate"),
-            ("commit-1", "cpu_us"),
-            ("commit-64", "rate"),
-            ("commit-64", "cpu_us"),
-            ("heartbeat", "cpu_us"),
-        ],
-    ),
-    "ratios-long-poll": ("Roster, long poll", [("heartbeat", "cpu_us")]),
+    "commit, 1 client: requests/s": ("Roster", "commit-1", "rate"),
+    "commit, 1 client: CPU": ("Roster", "commit-1", "cpu_us"),
+    "commit, 64 clients: requests/s": ("Roster", "commit-64", "rate"),
+    "commit, 64 clients: CPU": ("Roster", "commit-64", "cpu_us"),
+    "heartbeat: CPU": ("Roster", "heartbeat", "cpu_us"),
+    "long poll: CPU": ("Roster, long poll", "heartbeat", "cpu_us"),
 }
-LOSSES = {"losses": "Roster", "losses-single": "Roster, 1 node"}
 COLORS = {3: "#2b6cb0", 1: "#dd9a3c"}  # by the number of copies
 
 
@@ -88,15 +82,14 @@ def table(heading, rows):
     return "\n".join(f"| {' | '.join(map(str, line))} |" for line in lines)
 
 
-def ratios(results, name):
-    """Returns {label: {column: ratio}} for what was measured of a table."""
-    (reference, columns), rows = RATIOS[name], {}
-    for workload, figure in columns:
+def ratios(results):
+    """Returns {label: {column: Roster's figure divided by that system's}} for what was measured."""
+    rows = {}
+    for column, (roster, workload, figure) in RATIOS.items():
         measured = results["samples"].get(workload, {})
         for label in measured:
-            if reference in measured and label != reference:
-                ratio = rounds.ratio(measured, figure, label, reference)
-                rows.setdefault(label, {})[workload, figure] = ratio
+            if roster in measured and not label.startswith("Roster"):
+                rows.setdefault(label, {})[column] = rounds.ratio(measured, figure, roster, label)
     return rows
 
 
@@ -107,14 +100,12 @@ def ratio_cell(ratio):
     return f"{median} ({low}–{high})" + ("" if rounds.is_stable(*ratio) else " **unstable**")
 
 
-def ratio_table(results, name):
-    reference, columns = RATIOS[name]
-    titles = [f"{COMPARED[w][0]}: {TITLES[figure].split(',')[0]}" for w, figure in columns]
+def ratio_table(results):
     return table(
-        (f"relative to {reference}", *titles),
+        ("Roster, divided by", *RATIOS),
         [
-            (label, *(ratio_cell(row.get(column)) for column in columns))
-            for label, row in ratios(results, name).items()
+            (label, *(ratio_cell(row.get(column)) for column in RATIOS))
+            for label, row in ratios(results).items()
         ],
     )
 
@@ -123,14 +114,15 @@ def verdict(results):
     metered = [m for name, m in results["samples"].items() if name not in ("failover", "state")]
     if not metered:
         return "The run has no samples that would show drift or other load."
-    found = [r for name in RATIOS for row in ratios(results, name).values() for r in row.values()]
+    found = [ratio for row in ratios(results).values() for ratio in row.values()]
     if problems := "; ".join(rounds.problems(metered, found)):
         return f"**This run cannot be trusted:** {problems}. Repeat it in full on an idle machine."
     return "The run has passed the checks for drift and other load."
 
 
-def losses(results, roster):
-    """Yields a row for each figure in which another product beats [roster]."""
+def losses(results):
+    """Yields a row for each figure in which another product beats Roster's three nodes."""
+    roster = "Roster"
     for workload, (title, _) in COMPARED.items():
         measured = results["samples"].get(workload, {})
         for figure in TABLES[workload][1]:
@@ -172,10 +164,10 @@ def block(results, name):
             f"still used {cell(results['samples']['commit-64']['Kafka'], 'jit_cores')} cores "
             "with 64 clients."
         )
-    if name in RATIOS:
-        return ratio_table(results, name)
-    if roster := LOSSES.get(name):
-        return table(("workload", "figure", roster, "better"), losses(results, roster))
+    if name == "ratios":
+        return ratio_table(results)
+    if name == "losses":
+        return table(("workload", "figure", "Roster", "better"), losses(results))
     if name not in results["samples"]:
         return "Not measured."
     heading, figures = TABLES[name]

@@ -39,8 +39,8 @@ from tests.benchmarks.compare.systems import (
     DATA,
     SHARDS,
     SYSTEMS,
-    EncryptedRoster,
     PolledRoster,
+    Roster,
     output,
 )
 
@@ -208,8 +208,7 @@ def measure(options):
         systems = [stack.enter_context(kind(programs, i)) for i, kind in enumerate(kinds)]
         compare(systems, options, results)
     if "capacity" in options.only:
-        # Operators size a cluster by these figures, so it has the default of peer.tls.
-        with EncryptedRoster(programs) as roster:
+        with Roster(programs) as roster:
             roster.start()
             capacity(roster, options, results)
     print(f"Done after {time.monotonic() - begun:.0f} s", flush=True)
@@ -223,6 +222,7 @@ def main():
     for folder in [options.out] + [ROOT / "docs"] * options.write:
         report.write(results, folder)
         print(f"The results are in {folder}/reference/benchmarks.md")
+    print(report.ratio_table(results))
     print(report.verdict(results))
 
 

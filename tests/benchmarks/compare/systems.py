@@ -102,13 +102,10 @@ class System(contextlib.ExitStack):
 
 class Roster(System):
     """Has the defaults, except that groups form at once and one address may use everything.
-    Groups have no metrics of their own, so that reading /metrics does not disturb a sample.
-    The nodes replicate without TLS, as those of the other systems do."""
+    Groups have no metrics of their own, so that reading /metrics does not disturb a sample."""
 
     label, durability, protocol = "Roster", "synced on 2 of 3 nodes", "kafka"
     copies, has_failover = 3, True
-    peer_settings = {"peer.tls": "accept"}
-    peer_tls = "none"  # what the nodes must then report of their connections
 
     def start(self):
         self.cluster = cluster = self.enter_context(
@@ -123,7 +120,6 @@ class Roster(System):
                     "group.initial.rebalance.delay.ms": 0,
                     "coordinator.max.percent.per.ip": 100,
                     "metrics.max.groups": 0,
-                    **self.peer_settings,
                 },
             )
         )
@@ -140,14 +136,14 @@ class Roster(System):
         self.pids, self.ports = {i: cluster.pid(i) for i in cluster.ids}, cluster.ports
 
     def check_peer_tls(self):
-        """The nodes negotiate TLS, so a setting alone does not show what a row measures."""
+        """The nodes negotiate TLS, so only their report shows that a row measures it."""
         leader = self.leader()
 
-        def is_as_expected():
+        def is_encrypted():
             nodes = http_api.get(self.cluster, leader, "/node").json["nodes"]
-            return all(node["peer_tls"] == self.peer_tls for node in nodes if node["id"] != leader)
+            return all(node["peer_tls"] == "secret" for node in nodes if node["id"] != leader)
 
-        wait_for_server(is_as_expected, f"the nodes to report peer_tls={self.peer_tls}")
+        wait_for_server(is_encrypted, "the nodes to encrypt their replication")
 
     def leader(self, _client=None):
         return self.cluster.wait_agreed()
@@ -159,12 +155,6 @@ class Roster(System):
 
     def log_entries(self):
         return Metrics(self.cluster, 1)("roster_log_applied_index")
-
-
-class EncryptedRoster(Roster):
-    """Has the default of peer.tls, with which the nodes encrypt their replication."""
-
-    label, peer_settings, peer_tls = "Roster, encrypted", {}, "secret"
 
 
 class PolledRoster(Roster):
@@ -413,7 +403,6 @@ CREATE TABLE shards (name text PRIMARY KEY, owner text, committed bigint) WITH (
 
 SYSTEMS = {
     "roster": Roster,
-    "roster-encrypted": EncryptedRoster,
     "roster-long-poll": PolledRoster,
     "floor": Floor,
     "kafka": Kafka,
