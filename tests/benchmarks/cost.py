@@ -6,10 +6,12 @@ A Kafka client and workers send them to a cluster of one node, one request at a 
 runs under callgrind, which counts its instructions, then with an allocator that counts its
 allocations. Its own log says how many batches and bytes it gave to the replicated log. cost.json
 has what each may cost. A start counts the instructions for each offset that it loads from the log,
-or from a snapshot. Exit status 1: something costs more. If a change is worth its price, write the
-new numbers there.
+or from a snapshot. A commit on three nodes counts their system calls, under strace.
+
+Exit status 1: something costs more. If a change is worth its price, write the new numbers there.
 """
 
+import contextlib
 import http.client
 import itertools
 import json
@@ -18,6 +20,7 @@ import pathlib
 import re
 import signal
 import socket
+import statistics
 import struct
 import subprocess
 import sys
@@ -42,6 +45,12 @@ SNAPSHOT_BYTES = 660_000  # of log, which the commits of measure_start() reach n
 # The functions that load the state, in whichever thread. None of them calls another.
 STARTING = ("fsm_unpack_ahead", "fsm_read_ahead", "load_ahead", "raft_start")
 IDLE_S = 5  # for which a node without requests is measured; it includes one health check
+TRACED_ROUNDS, TRACED_COMMITS = 100, 2  # a round is short, so that most see no timer
+# How often a node reads its CPU time depends on how fast it runs, so that call is left out.
+STRACE = "strace --daemonize --follow-forks --string-limit=0 --trace='!clock_gettime'"
+CALL = re.compile(r"^\d+ +\w+\(", re.M)
+# A wait with a timeout of 0 only polls. All others can put a thread to sleep.
+WAIT = re.compile(r"FUTEX_WAIT|epoll_p?wait.*\], \d+, -?[1-9]")
 MARGIN, SPARE = 1.03, 0.1
 MAX_WAIT_S = 300  # for a node under callgrind, on a machine that has others to serve
 SETTINGS = {
@@ -67,7 +76,7 @@ def wrapper(directory, name, line):
 def kafka_operations(cluster):
     """{name: a function that does the operation once}, of a member that has joined its group."""
     cluster.create_topic("jobs", 1, MAX_WAIT_S)
-    client = groups.connect(cluster, 1, MAX_WAIT_S)
+    client = groups.connect(cluster, cluster.wait_leader(), MAX_WAIT_S)
     joined = client.join("group", session_ms=1_800_000, rebalance_ms=1_800_000, version=3)
     member, generation = joined.member, joined.generation
     error, _ = client.sync("group", generation, member, {member: groups.assignment([("jobs", 0)])})
@@ -227,6 +236,33 @@ def measure_start(rosterd, directory, threshold):
         return {"instructions": counter.read(cluster)["instructions"] / TIMES / len(offsets)}
 
 
+def measure_replication(rosterd, directory):
+    """The system calls and waits of all three nodes for one commit, with TLS between them.
+
+    Events that coincide share calls, so cost.json has the counts for when none do, and a commit
+    needs no more. Timers add calls to some rounds, which the lower quartile leaves out."""
+    program = wrapper(directory, "traced", f"exec {STRACE} --output={directory}/trace.$$ {rosterd}")
+    cluster = Cluster(3, program, PORT, settings=SETTINGS)
+    with contextlib.ExitStack() as stack:
+        stack.callback(cluster.stop)
+        cluster.start(MAX_WAIT_S)
+        commit = kafka_operations(cluster)["commit"]
+        paths = [pathlib.Path(directory, f"trace.{cluster.pid(i)}") for i in cluster.ids]
+        traces = [stack.enter_context(path.open(encoding="utf-8")) for path in paths]
+        rounds = []
+        for _ in range(TRACED_ROUNDS):
+            for _ in range(TRACED_COMMITS):
+                commit()
+            rounds.append("\n".join(trace.read() for trace in traces))
+
+    def per_commit(pattern):
+        counts = [len(pattern.findall(text)) for text in rounds]
+        assert any(counts), f"strace has shown nothing that matches {pattern.pattern}"
+        return statistics.quantiles(counts, n=4)[0] / TRACED_COMMITS
+
+    return {"system calls": per_commit(CALL), "waits": per_commit(WAIT)}
+
+
 def evaluate(costs):
     """Prints all costs; returns whether each is within its limit."""
     is_good = True
@@ -248,6 +284,7 @@ def main(rosterd=BUILD / "release/server/rosterd"):
             measure(Instructions(rosterd, directory), operations, costs)
         costs["start from the log"] = measure_start(rosterd, directory, 1 << 26)
         costs["start from a snapshot"] = measure_start(rosterd, directory, SNAPSHOT_BYTES)
+        costs["commit on three nodes"] = measure_replication(rosterd, directory)
     return 0 if evaluate(costs) else 1
 
 
