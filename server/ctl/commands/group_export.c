@@ -18,9 +18,10 @@ struct group_export {
     const char *topic;       /* NULL: all */
     json_t *plan;            /* as in seek_plan.h */
     json_t *started;         /* the names of the topics that the group has started */
-    json_t *at_start;        /* a plan for the shards of those topics that have no offset */
+    json_t *at_start;        /* a plan for the shards that have a start, but no offset */
     json_t *start_times;     /* in Unix milliseconds, by the name of a started topic */
     const char *lost_in_csv; /* one of the things that only JSON can hold, or NULL */
+    bool begins_at_zero;     /* also in those of Roster's own topics that it has not started */
 };
 
 static struct group_export export_new(const char *topic)
@@ -59,8 +60,15 @@ static bool has_own_start(const json_t *row)
     return ctl_is_true(row, "started") && !ctl_is_true(row, "upstream");
 }
 
+/* Whether Roster decides where the shard begins while it has no offset. In Kafka's topics, a
+ * consumer's auto.offset.reset does. */
+static bool has_known_start(const struct group_export *exported, const json_t *row)
+{
+    return has_own_start(row) || (exported->begins_at_zero && !ctl_is_true(row, "upstream"));
+}
+
 /* Returns what CSV would lose of the shard, or NULL. */
-static const char *loss_of(const json_t *row)
+static const char *loss_of(const struct group_export *exported, const json_t *row)
 {
     bool has_offset = json_is_integer(json_object_get(row, "committed"));
     if (has_offset && json_object_get(row, "name") != NULL) {
@@ -75,8 +83,8 @@ static const char *loss_of(const json_t *row)
     if (json_string_length(json_object_get(row, "metadata")) > 0) {
         return "the metadata of offsets";
     }
-    /* A group that starts at the latest offsets would skip this shard's records. */
-    if (!has_offset && has_own_start(row)) {
+    /* An import would leave this shard where it has got to, or where a start at latest puts it. */
+    if (!has_offset && has_known_start(exported, row)) {
         return "the start of the shards that have no offset";
     }
     return NULL;
@@ -114,7 +122,7 @@ static void add_position(struct group_export *exported, const json_t *row)
 {
     const json_t *committed = json_object_get(row, "committed");
     if (!json_is_integer(committed)) {
-        if (has_own_start(row)) {
+        if (has_known_start(exported, row)) {
             add_start(exported, row);
         }
         return;
@@ -143,7 +151,7 @@ static void add_page(void *ctx, json_t *page)
         add_if_started(exported, row);
         add_position(exported, row);
         if (exported->lost_in_csv == NULL) {
-            exported->lost_in_csv = loss_of(row);
+            exported->lost_in_csv = loss_of(exported, row);
         }
     }
 }
@@ -210,6 +218,22 @@ static void print(const struct ctl *ctl, const struct export_text *text)
     }
 }
 
+/* Kafka consumers begin at 0 without starting a topic. For a group that has never had members, its
+ * first worker may still choose the latest offsets. */
+static enum ctl_status fetch_start(struct ctl *ctl,
+                                   const char *group,
+                                   struct group_export *exported)
+{
+    json_t *response = NULL;
+    char *path = client_path("/v1/groups/", group, "?limit=1");
+    enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &response);
+    exported->begins_at_zero = ctl_text_is(response, "protocol_type", "consumer") &&
+                               !ctl_text_is(response, "start_from", "latest");
+    json_decref(response);
+    free(path);
+    return status;
+}
+
 enum ctl_status group_export_run(struct ctl *ctl, int argc, char **argv)
 {
     struct export_text text = {
@@ -217,7 +241,10 @@ enum ctl_status group_export_run(struct ctl *ctl, int argc, char **argv)
         .arrays = {[OFFSETS] = {.key = "offsets"}, [AT_START] = {.key = "at_start"}},
     };
     (void)argc;
-    enum ctl_status status = fetch(ctl, argv[0], (struct client_visitor){add_page_as_text, &text});
+    enum ctl_status status = fetch_start(ctl, argv[0], &text.exported);
+    if (status == CTL_OK) {
+        status = fetch(ctl, argv[0], (struct client_visitor){add_page_as_text, &text});
+    }
     if (status == CTL_OK) {
         print(ctl, &text);
     }

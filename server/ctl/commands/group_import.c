@@ -63,7 +63,8 @@ static bool read_file(const char *name, const char *group, const struct import_f
     }
     buf_close(&text);
 
-    if (is_valid && json_array_size(file->plan) + json_array_size(file->started) == 0) {
+    size_t positions = json_array_size(file->plan) + json_array_size(file->at_start);
+    if (is_valid && positions + json_array_size(file->started) == 0) {
         ctl_error("%s has no offsets for the group %s", name, group);
         return false;
     }

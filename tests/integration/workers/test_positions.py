@@ -4,7 +4,7 @@ group, and what rosterctl does with parents that are retired or deleted."""
 import json
 import subprocess
 
-from tests.harness import http_api, timing, worker_api
+from tests.harness import groups, http_api, timing, worker_api
 from tests.harness.programs import OK, REJECTED, ROSTERCTL
 
 MANIFEST = "topics: {bots: {shards: [eu, us, asia]}}"
@@ -119,6 +119,18 @@ class Positions(worker_api.Case):
 
         self.ctl("group seek g pair/1 --to 0 --execute")
         self.assertEqual(self.ctl("group export g").stderr, "")
+
+    def test_so_does_that_of_kafka_consumers(self):
+        self.ctl("topic create pair --partitions 2")
+        member = groups.Member(self.cluster, "g", "m", topics=["pair"], session_ms=600_000).open()
+        self.addCleanup(member.close)
+        groups.rebalance([member], [("pair", 0), ("pair", 1)])
+        member.commit({("pair", 0): 7})
+        exported = self.ctl("group export g").stdout
+        member.commit({("pair", 0): 900, ("pair", 1): 900})
+        member.leave()
+        self.ctl("group import g - --execute", exported)
+        self.assertEqual(self.ctl("group export g").stdout, "pair,0,7\npair,1,0\n")
 
     def test_a_later_start_at_latest_gives_a_seek_no_undo_to_0(self):
         self.ctl("shard create bots eu us")
