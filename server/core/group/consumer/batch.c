@@ -378,7 +378,8 @@ bool batch_add_join(struct coordinator *c,
     struct principal *principal = is_worker ? NULL : req->principal;
     claim_ids(runtime, record->member_id, record->instance_id, replaced, principal);
 
-    if (bumps_epoch) {
+    /* A join must not hide another cause, whose target would then wait for further joins. */
+    if (bumps_epoch && batch->cause == CAUSE_NONE) {
         batch->cause = (enum rebalance_cause)record->cause;
     }
     if (old == NULL) {

@@ -34,7 +34,7 @@ struct consumer_batch {
     int32_t requests;
     int32_t joins;              /* members that it adds to the group */
     int32_t combinations;       /* records that add a new combination of regex and topic names */
-    enum rebalance_cause cause; /* latest cause of an epoch bump; CAUSE_NONE: no bump */
+    enum rebalance_cause cause; /* one cause of an epoch bump; CAUSE_NONE: no bump */
     struct member_session **sessions; /* those with a record in it */
     int32_t sessions_count;
     struct batch_claim *claims;

@@ -125,6 +125,7 @@ void target_request(struct coordinator *c,
                     enum rebalance_cause cause)
 {
     runtime->consumer->requested = cause;
+    runtime->consumer->has_only_joins = false;
     runtime_mark_dirty(c, runtime);
 }
 

@@ -8,7 +8,7 @@
 
 #include "server/core/group/runtime/runtime.h"
 
-/* A worker's join waits this long at most for the interval between two targets to end. */
+/* A worker's join waits for the next target only if that is due within this time. */
 enum { TARGET_SOON_MS = 100 };
 
 void target_on_epoch_bumped(struct coordinator *c,
