@@ -163,6 +163,7 @@ void group_respond(struct exchange *exchange, const void *response)
         group->consumer == NULL ? group_protocol_name(group) : group->consumer->assignor);
     json_writer_set_string(out, "start_from", group_start_name(start));
     json_writer_set_bool(out, "start_from_set", group_start_setting(group) != GROUP_START_UNSET);
+    json_writer_set_bool(out, "had_workers", group->had_workers);
 
     if (exchange->query.wants_total) {
         json_writer_set_number(out, "total", list.total);

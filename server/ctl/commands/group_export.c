@@ -218,8 +218,9 @@ static void print(const struct ctl *ctl, const struct export_text *text)
     }
 }
 
-/* Kafka consumers begin at 0 without starting a topic. For a group that has never had members, its
- * first worker may still choose the latest offsets. */
+/* Kafka consumers begin at 0 without starting a topic. In any other group, a worker may still
+ * choose the latest offsets. A node of 0.1.0, where auto.offset.reset decides, omits had_workers.
+ */
 static enum ctl_status fetch_start(struct ctl *ctl,
                                    const char *group,
                                    struct group_export *exported)
@@ -227,8 +228,10 @@ static enum ctl_status fetch_start(struct ctl *ctl,
     json_t *response = NULL;
     char *path = client_path("/v1/groups/", group, "?limit=1");
     enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &response);
-    exported->begins_at_zero = ctl_text_is(response, "protocol_type", "consumer") &&
-                               !ctl_text_is(response, "start_from", "latest");
+    bool is_of_kafka_consumers = ctl_text_is(response, "protocol_type", "consumer") &&
+                                 json_is_false(json_object_get(response, "had_workers"));
+    exported->begins_at_zero =
+        is_of_kafka_consumers && !ctl_text_is(response, "start_from", "latest");
     json_decref(response);
     free(path);
     return status;

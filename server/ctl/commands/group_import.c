@@ -300,14 +300,14 @@ static enum ctl_status import_offsets(struct ctl *ctl,
 }
 
 /* For a file without offsets, of which no seek reports anything. */
-static void print_started(const struct ctl *ctl, const char *group)
+static void print_started(const struct ctl *ctl, const char *group, const char *result)
 {
     if (ctl->is_json) {
         json_t *json = json_pack("{sb s[]}", "executed", ctl->executes, "offsets");
         ctl_print_json(json);
         json_decref(json);
     } else if (ctl->executes) {
-        ctl_print_done(ctl, "group", group, "starts where the exported group did");
+        ctl_print_done(ctl, "group", group, result);
     }
     if (!ctl->executes) {
         preview_warn();
@@ -333,16 +333,19 @@ enum ctl_status group_import_run(struct ctl *ctl, int argc, char **argv)
 
     interrupt_set_advice("the import may be incomplete; repeat it before you start the workers");
     bool has_offsets = json_array_size(plan) > 0;
+    bool has_starts = json_array_size(started) > 0;
     if (status == CTL_OK && has_offsets) {
         json_t *sent = json_copy(plan); /* --skip-retired removes rows from it */
         status = import_offsets(ctl, group, sent, started);
         json_decref(sent);
     }
-    if (status == CTL_OK && json_array_size(started) > 0) {
+    if (status == CTL_OK && has_starts) {
         status = import_starts(ctl, group, plan, started);
     }
     if (status == CTL_OK && !has_offsets) {
-        print_started(ctl, group);
+        print_started(ctl, group,
+                      has_starts ? "starts where the exported group did"
+                                 : "is unchanged, since none of the file's shards has moved");
     }
     json_decref(plan);
     json_decref(started);

@@ -125,12 +125,22 @@ class Positions(worker_api.Case):
         member = groups.Member(self.cluster, "g", "m", topics=["pair"], session_ms=600_000).open()
         self.addCleanup(member.close)
         groups.rebalance([member], [("pair", 0), ("pair", 1)])
+        untouched = self.ctl("group export g").stdout
+        self.assertIn("is unchanged", self.ctl("group import g - --execute", untouched).stdout)
         member.commit({("pair", 0): 7})
         exported = self.ctl("group export g").stdout
         member.commit({("pair", 0): 900, ("pair", 1): 900})
         member.leave()
         self.ctl("group import g - --execute", exported)
         self.assertEqual(self.ctl("group export g").stdout, "pair,0,7\npair,1,0\n")
+
+    def test_an_export_guesses_no_start_for_a_topic_that_the_workers_have_not_begun(self):
+        self.ctl("topic create first --partitions 1")
+        self.ctl("topic create pair --partitions 2")
+        self.starts(1, topic="first")
+        self.ctl("group seek g pair/0 --to 7 --execute")
+        exported = json.loads(self.ctl("group export g -o json").stdout)
+        self.assertEqual({row["topic"] for row in exported["at_start"]}, {"first"})
 
     def test_a_later_start_at_latest_gives_a_seek_no_undo_to_0(self):
         self.ctl("shard create bots eu us")
