@@ -75,6 +75,8 @@ class Admin:
         begin = time.monotonic_ns()
         if self.rng.random() < 0.5:
             is_done = self.by_http(request)
+            if account.password is None:
+                account.is_granted = False  # unlike Kafka's call, this deletes the ACLs too
         else:
             is_done = self.by_kafka(kafka_call)
         outcome = True if is_done else None  # a failed change may still take effect
