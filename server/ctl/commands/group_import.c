@@ -84,15 +84,15 @@ static enum ctl_status fetch_present(struct ctl *ctl, const char *group, json_t 
     return status;
 }
 
-/* Returns the index of the row's topic in [topics], or the size of that list. */
-static size_t find_topic(const json_t *topics, const json_t *row)
+/* Returns a new object with the [starts] by their topic. */
+static json_t *index_by_topic(const json_t *starts)
 {
-    const char *topic = ctl_text(row, "topic");
-    size_t i = 0;
-    while (i < json_array_size(topics) && !ctl_text_is(json_array_get(topics, i), "topic", topic)) {
-        i++;
+    json_t *index = json_object();
+    for (size_t i = 0; i < json_array_size(starts); i++) {
+        json_t *start = json_array_get(starts, i);
+        json_object_set(index, ctl_text(start, "topic"), start);
     }
-    return i;
+    return index;
 }
 
 /* Returns TOPIC/SHARD as a new string. */
@@ -152,11 +152,12 @@ static enum ctl_status plan_rewinds(struct ctl *ctl,
 static void warn_of_kept_offsets(const json_t *present, const json_t *plan, const json_t *started)
 {
     json_t *planned = index_by_shard(plan);
+    json_t *starts = index_by_topic(started);
     json_t *kept = json_array();
     for (size_t i = 0; i < json_array_size(present); i++) {
         const json_t *row = json_array_get(present, i);
         json_t *id = shard_id_of(row);
-        bool was_started = find_topic(started, row) < json_array_size(started);
+        bool was_started = json_object_get(starts, ctl_text(row, "topic")) != NULL;
         bool is_planned = json_object_get(planned, json_string_value(id)) != NULL;
         if (has_moved(row) && was_started && !is_planned) {
             json_array_append(kept, id);
@@ -170,6 +171,7 @@ static void warn_of_kept_offsets(const json_t *present, const json_t *plan, cons
             json_array_size(kept), json_string_value(json_array_get(kept, 0)));
     }
     json_decref(kept);
+    json_decref(starts);
     json_decref(planned);
 }
 
@@ -177,25 +179,35 @@ static void warn_of_kept_offsets(const json_t *present, const json_t *plan, cons
  * start needs a permission that setting offsets does not. */
 static void drop_started(const json_t *present, json_t *topics)
 {
+    json_t *starts = index_by_topic(topics);
     for (size_t i = 0; i < json_array_size(present); i++) {
         const json_t *row = json_array_get(present, i);
-        size_t index = find_topic(topics, row);
-        if (!ctl_is_true(row, "started") || index == json_array_size(topics)) {
+        const json_t *start = json_object_get(starts, ctl_text(row, "topic"));
+        if (!ctl_is_true(row, "started") || start == NULL) {
             continue;
         }
 
         /* A start time can only become earlier, so that no record is skipped. None counts as 0. */
         json_int_t present_ms = ctl_integer(row, "topic_start_timestamp_ms");
-        json_int_t imported_ms = ctl_integer(json_array_get(topics, index), "start_timestamp_ms");
+        json_int_t imported_ms = ctl_integer(start, "start_timestamp_ms");
         if (present_ms < imported_ms) {
             ctl_error(
                 "the group has started %s earlier than the exported one, and keeps that start",
                 ctl_text(row, "topic"));
         }
         if (present_ms <= imported_ms) {
-            json_array_remove(topics, index);
+            json_object_del(starts, ctl_text(row, "topic"));
         }
     }
+
+    json_array_clear(topics);
+    const char *topic;
+    json_t *kept;
+    json_object_foreach(starts, topic, kept)
+    {
+        json_array_append(topics, kept);
+    }
+    json_decref(starts);
 }
 
 /* Otherwise a worker that starts at the latest offsets would skip the records of the shards that
@@ -248,20 +260,22 @@ static enum ctl_status find_earlier_starts(struct ctl *ctl,
                                            const json_t *started,
                                            json_t *earlier)
 {
+    json_t *starts = index_by_topic(started);
     json_t *present = json_array();
     enum ctl_status status = fetch_present(ctl, group, present);
     for (size_t i = 0; i < json_array_size(present); i++) {
         const json_t *row = json_array_get(present, i);
-        json_t *start = json_array_get(started, find_topic(started, row));
-        bool is_found_already = find_topic(earlier, row) < json_array_size(earlier);
-        if (start == NULL || is_found_already) {
+        json_t *start = json_object_get(starts, ctl_text(row, "topic"));
+        if (start == NULL) {
             continue;
         }
         if (ctl_integer(start, "start_timestamp_ms") <
             ctl_integer(row, "topic_start_timestamp_ms")) {
             json_array_append(earlier, start);
+            json_object_del(starts, ctl_text(row, "topic")); /* its other rows add nothing */
         }
     }
+    json_decref(starts);
     json_decref(present);
     return status;
 }
