@@ -139,10 +139,13 @@ def main() -> int:
     machine.raise_open_files()
     machine.bypass_proxy()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the nodes are stopped
-    rows = [
-        row for state, cases in selected if cases for row in rows_of(state, cases, arguments.scale)
-    ]
-    print_table(sorted(rows, key=ORDERS[arguments.by], reverse=True))
+    rows: list[Row] = []
+    try:
+        for state, cases in selected:
+            if cases:
+                rows += rows_of(state, cases, arguments.scale)
+    finally:  # an interrupted run keeps the results of the states that it has finished
+        print_table(sorted(rows, key=ORDERS[arguments.by], reverse=True))
     return int(len(rows) < len(names))
 
 
