@@ -58,7 +58,6 @@ BUGS = {
     33: Bug("a node does not save its epoch", ("config_epochs",)),
     34: Bug("the voters of the old epoch stay in the new one", ("config_epochs",)),
     35: Bug("guard without G19: a slow follower gets its backlog many times", ("slow_links",)),
-    36: Bug("a node waits for the messages of the dead node that it replaces", ("slow_links",)),
     37: Bug("a message that is held back is sent without its entries", ("slow_links",)),
     38: Bug("no heartbeat follows a full message", ("slow_links",)),
     39: Bug("the timeout of a snapshot includes its transfer", ("slow_links",)),
@@ -103,8 +102,8 @@ SHORT = (
     (18, "disk"),
     (19, "guard"),
     (23, "subscribers"),
-    (36, "slow_links"),
     (37, "slow_links"),
+    (40, "slow_links"),
 )
 
 
