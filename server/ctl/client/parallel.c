@@ -1,5 +1,6 @@
 #include "server/ctl/client/parallel.h"
 
+#include <malloc.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@
 enum {
     SENDERS_MAX = 32,        /* half the default of admin.max.requests */
     REQUESTS_PER_SENDER = 8, /* fewer would not pay for its connection */
+    STACK_BYTES = 1 << 20,
 };
 
 struct pool {
@@ -37,16 +39,33 @@ static void *run_jobs(void *arg)
     return NULL;
 }
 
+/* Returns false if the process is at a limit of threads or memory. */
+static bool start_runner(struct runner *runner)
+{
+    pthread_attr_t attributes;
+    ensure(pthread_attr_init(&attributes) == 0);
+    ensure(pthread_attr_setstacksize(&attributes, STACK_BYTES) == 0);
+    int error = pthread_create(&runner->thread, &attributes, run_jobs, runner);
+    pthread_attr_destroy(&attributes);
+    return error == 0;
+}
+
 void parallel_run(struct client *client, struct parallel_jobs jobs)
 {
+    mallopt(M_ARENA_MAX, 1); /* each thread's arena would reserve 64 MB of address space */
     struct pool pool = {.jobs = jobs};
     size_t count = min(jobs.count, jobs.threads);
     struct runner *runners = memory_new_array(count + 1, sizeof *runners);
-    for (size_t i = 0; i < count; i++) {
-        runners[i] = (struct runner){.pool = &pool, .client = client_fork(client)};
-        ensure(pthread_create(&runners[i].thread, NULL, run_jobs, &runners[i]) == 0);
+    size_t started = 0;
+    for (; started < count; started++) {
+        runners[started] = (struct runner){.pool = &pool, .client = client_fork(client)};
+        if (!start_runner(&runners[started])) {
+            ensure(started > 0); /* the others do its share */
+            client_join(client, runners[started].client);
+            break;
+        }
     }
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < started; i++) {
         ensure(pthread_join(runners[i].thread, NULL) == 0);
         client_join(client, runners[i].client);
     }
@@ -54,35 +73,59 @@ void parallel_run(struct client *client, struct parallel_jobs jobs)
 }
 
 struct sending {
-    struct parallel_request *requests;
+    struct parallel_batch batch;
     atomic_bool has_failed;
+    pthread_mutex_t lock; /* of the two below, and for on_success() */
+    bool *has_ended;      /* for each request */
+    size_t announced_count;
 };
+
+/* An interrupt ends the process at once, so the successes do not wait for the last request. */
+static void announce_in_order(struct sending *sending, size_t ended)
+{
+    const struct parallel_batch *batch = &sending->batch;
+    ensure(pthread_mutex_lock(&sending->lock) == 0);
+    sending->has_ended[ended] = true;
+    while (sending->announced_count < batch->count &&
+           sending->has_ended[sending->announced_count]) {
+        size_t index = sending->announced_count++;
+        if (batch->requests[index].is_sent && batch->requests[index].status == CTL_OK) {
+            batch->on_success(batch->ctx, index);
+        }
+    }
+    ensure(pthread_mutex_unlock(&sending->lock) == 0);
+}
 
 static void send_one(void *ctx, struct client *client, size_t index)
 {
     struct sending *sending = ctx;
-    struct parallel_request *request = &sending->requests[index];
-    if (sending->has_failed) {
-        return;
+    struct parallel_request *request = &sending->batch.requests[index];
+    if (!sending->has_failed) {
+        json_t *response;
+        request->is_sent = true;
+        request->status = client_request_ignoring(client, request->method, request->path,
+                                                  request->body, request->ignored_code, &response);
+        json_decref(response);
     }
-    json_t *response;
-    request->is_sent = true;
-    request->status = client_request_ignoring(client, request->method, request->path, request->body,
-                                              request->ignored_code, &response);
-    json_decref(response);
     if (request->status != CTL_OK) {
         sending->has_failed = true;
         request->error = ctl_errors_take();
         memcpy(request->error_code, client->code, sizeof request->error_code);
     }
+    announce_in_order(sending, index);
 }
 
-void parallel_send(struct client *client, struct parallel_request *requests, size_t count)
+void parallel_send(struct client *client, struct parallel_batch batch)
 {
-    struct sending sending = {.requests = requests};
-    size_t senders = min(count / REQUESTS_PER_SENDER, (size_t)SENDERS_MAX);
+    struct sending sending = {
+        .batch = batch,
+        .lock = PTHREAD_MUTEX_INITIALIZER,
+        .has_ended = memory_new_array(batch.count + 1, sizeof(bool)),
+    };
+    size_t senders = min(batch.count / REQUESTS_PER_SENDER, (size_t)SENDERS_MAX);
     parallel_run(client,
-                 (struct parallel_jobs){count, max(senders, (size_t)1), send_one, &sending});
+                 (struct parallel_jobs){batch.count, max(senders, (size_t)1), send_one, &sending});
+    free(sending.has_ended);
 }
 
 void parallel_report(const struct parallel_request *request)

@@ -28,9 +28,17 @@ struct parallel_request {
     char error_code[CLIENT_CODE_BYTES];
 };
 
+struct parallel_batch {
+    struct parallel_request *requests;
+    size_t count;
+    /* Is called in the order of the requests, by one thread at a time. */
+    void (*on_success)(void *ctx, size_t index);
+    void *ctx;
+};
+
 /* Sends the requests, and discards their responses. None is started after one has failed. A few
  * requests are sent one by one; otherwise they must not depend on each other. */
-void parallel_send(struct client *client, struct parallel_request *requests, size_t count);
+void parallel_send(struct client *client, struct parallel_batch batch);
 /* Reports the error of a request that has failed, as client_request() would have. */
 void parallel_report(const struct parallel_request *request);
 

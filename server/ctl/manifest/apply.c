@@ -136,18 +136,20 @@ static void submit(struct run *run,
     free(request.path);
 }
 
+static void report_sent(void *ctx, size_t index)
+{
+    struct run *run = ctx;
+    const struct purpose *purposes = (void *)run->purposes.data;
+    report_all(run, purposes[index].changes);
+}
+
 /* Sends the queue. Reports all changes that were made, and then the first failure. */
 static void flush(struct run *run)
 {
     struct parallel_request *requests = (void *)run->requests.data;
     const struct purpose *purposes = (void *)run->purposes.data;
     size_t count = run->requests.len / sizeof *requests;
-    parallel_send(run->ctl->client, requests, count);
-    for (size_t i = 0; i < count; i++) {
-        if (requests[i].is_sent && requests[i].status == CTL_OK) {
-            report_all(run, purposes[i].changes);
-        }
-    }
+    parallel_send(run->ctl->client, (struct parallel_batch){requests, count, report_sent, run});
 
     for (size_t i = 0; i < count; i++) {
         /* Any other status would promise that this request has changed nothing. */
@@ -300,6 +302,7 @@ static void warn_of_kafkas_groups(const struct run *run)
             char *path = client_path("/v1/groups/", name, "?limit=1");
             group = client_probe(run->ctl->client, path);
             free(path);
+            client_reset_probes(run->ctl->client); /* or the next request pays for their time */
         }
         group_members_warn_of_kafka(group, name, GROUP_SET_NO_EFFECT);
         json_decref(group);

@@ -5,7 +5,7 @@ import re
 import subprocess
 import unittest
 
-from tests.harness import acls, base, http_api, https_api, quotas, worker_api
+from tests.harness import acls, base, http_api, https_api, memory, quotas, worker_api
 from tests.harness.metrics import Metrics
 from tests.harness.programs import OK, REJECTED, ROOT, ROSTERCTL, UNKNOWN, USAGE
 
@@ -266,6 +266,28 @@ class LargeManifests(Commands, worker_api.Case):
                 self.wait_delayed(self.cluster, 1, self.SENDERS)
             finally:
                 ctl.kill()
+
+    def test_an_interrupted_section_has_printed_its_first_changes(self):
+        """Each of these responses is delayed for two heartbeats, so the section takes a minute."""
+        path = self.begin(settings={"raft.heartbeat.interval.ms": 2000}).directory / "manifest"
+        quotas = [{"user": name, "request_percentage": 5} for name in self.NAMES[:15]]
+        path.write_text(json.dumps({"quotas": quotas}))
+        address = f"127.0.0.1:{self.cluster.admin_ports[1]}"
+        command = [ROSTERCTL, "-b", address, "--timeout=1h", "apply", "-f", path]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as ctl:
+            first = ctl.stdout.readline()
+            ctl.terminate()
+            rest = ctl.stdout.read()
+        self.assertRegex(first, r"^\+ quota .*n0")
+        self.assertNotIn("n14", rest)
+
+    def test_the_senders_fit_a_small_address_space(self):
+        self.begin()
+        text = json.dumps({"topics": {name: {"partitions": 1} for name in self.NAMES}})
+        address = f"127.0.0.1:{self.cluster.admin_ports[1]}"
+        command = memory.capped([ROSTERCTL, "-b", address, "--timeout=1h", "apply", "-f", "-"], 256)
+        done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, OK, done)
 
     def test_the_changes_are_reported_in_order(self):
         self.begin()
