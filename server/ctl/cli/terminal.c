@@ -128,6 +128,9 @@ void terminal_print_wrapped(int indent, const char *format, ...)
 
 void terminal_print_document(FILE *stream, struct span document)
 {
+    if (document.len == 0) {
+        return; /* its data may be NULL */
+    }
     size_t printed = 0;
     for (size_t at = 0; at < document.len;) {
         size_t len = utf8_sequence_len(document.data + at, document.len - at);

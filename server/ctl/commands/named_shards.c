@@ -12,16 +12,16 @@
 #include "server/ctl/client/client.h"
 
 /* One request fits the default of admin.request.max.bytes. */
-enum { BATCH_ITEMS = 200, BATCH_BYTES = 60000 };
+enum { BATCH_BYTES = 60000 };
 
-json_t *named_shards_next_batch(const json_t *items, size_t *at)
+json_t *named_shards_next_batch(const json_t *items, size_t items_max, size_t *at)
 {
     json_t *batch = json_array();
     size_t bytes = 0;
-    while (*at < json_array_size(items) && json_array_size(batch) < BATCH_ITEMS &&
+    while (*at < json_array_size(items) && json_array_size(batch) < items_max &&
            bytes < BATCH_BYTES) {
         json_t *item = json_array_get(items, (*at)++);
-        bytes += json_dumpb(item, NULL, 0, JSON_COMPACT | JSON_ENCODE_ANY);
+        bytes += json_dumpb(item, NULL, 0, JSON_COMPACT | JSON_ENCODE_ANY) + strlen(",");
         json_array_append(batch, item);
     }
     return batch;
@@ -53,7 +53,7 @@ static enum ctl_status send_batches(struct ctl *ctl,
     enum ctl_status status = CTL_OK;
     for (size_t at = 0; at < json_array_size(names) && status == CTL_OK;) {
         json_t *response = NULL;
-        json_object_set_new(body, verb, named_shards_next_batch(names, &at));
+        json_object_set_new(body, verb, named_shards_next_batch(names, NAMED_SHARDS_BATCH, &at));
         status = client_request(ctl->client, "POST", path, body, &response);
         *count += ctl_integer(response, "created_count") + ctl_integer(response, "deleted_count");
         int64_t skipped = ctl_integer(response, "skipped_count");

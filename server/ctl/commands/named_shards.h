@@ -32,8 +32,10 @@ enum ctl_status named_shards_send_deletions(struct ctl *ctl,
                                             bool is_forced,
                                             int64_t *count);
 
-/* Returns a new array with as many [items] from [*at] on as fit into one request, and advances
- * [*at]. An item is a shard's name, or an object with its name and parents. */
-json_t *named_shards_next_batch(const json_t *items, size_t *at);
+enum { NAMED_SHARDS_BATCH = 200 }; /* the shards that one request creates or deletes */
+
+/* Returns a new array with as many [items] from [*at] on as fit into one request, up to
+ * [items_max], and advances [*at]. An item is a shard's name, or an object about a shard. */
+json_t *named_shards_next_batch(const json_t *items, size_t items_max, size_t *at);
 
 #endif

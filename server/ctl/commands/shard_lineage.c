@@ -74,16 +74,16 @@ static void print(const json_t *response, const char *done, const char *names)
     terminal_print("\n");
 }
 
-/* Ends do not depend on each other, so any number of them can be reported in batches. */
+/* Ends do not depend on each other, so those that exceed one request are reported in batches. */
 static enum ctl_status post_ends(struct ctl *ctl,
                                  const char *path,
                                  const json_t *shards,
                                  json_t **response)
 {
     enum ctl_status status = CTL_OK;
-    interrupt_set_advice("Some ends may already be reported. Run the command again.");
+    interrupt_set_advice("Some ends may already be reported. It is safe to report them again.");
     for (size_t at = 0; at < json_array_size(shards) && status == CTL_OK;) {
-        json_t *body = json_pack("{so}", "shards", named_shards_next_batch(shards, &at));
+        json_t *body = json_pack("{so}", "shards", named_shards_next_batch(shards, SIZE_MAX, &at));
         json_decref(*response);
         status = client_request(ctl->client, "POST", path, body, response);
         json_decref(body);

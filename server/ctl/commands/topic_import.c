@@ -377,7 +377,7 @@ static void create_named(struct import *import, json_t *items, size_t end)
     size_t first = end - json_array_size(items);
     for (size_t at = 0; at < json_array_size(items);) {
         size_t batch_first = first + at;
-        json_t *batch = named_shards_next_batch(items, &at);
+        json_t *batch = named_shards_next_batch(items, NAMED_SHARDS_BATCH, &at);
         json_t *unused = json_array();
         for (size_t p = batch_first; p < first + at; p++) {
             if (is_unused(import, p)) {

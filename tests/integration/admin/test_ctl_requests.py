@@ -5,7 +5,7 @@ import re
 
 from tests.harness import groups, worker_api
 from tests.harness.metrics import Metrics
-from tests.harness.programs import OK, rosterctl
+from tests.harness.programs import OK, REJECTED, rosterctl
 
 
 class Requests(worker_api.Case):
@@ -48,3 +48,16 @@ class Requests(worker_api.Case):
         self.ctl("shard", "end", "jobs", *(f"{i}={i}" for i in range(3000)))
         output, _ = self.ctl("shard", "list", "jobs", "-o", "json")
         self.assertEqual([row["end"] for row in json.loads(output)["shards"]], list(range(3000)))
+
+    def test_the_ends_that_fit_one_request_fail_together(self):
+        self.begin(shards=300)
+        address = f"127.0.0.1:{self.cluster.admin_ports[1]}"
+        done = rosterctl("-b", address, "shard", "end", "jobs", *(f"{i}=7" for i in range(301)))
+        self.assertEqual(done.returncode, REJECTED, done)
+        output, _ = self.ctl("shard", "list", "jobs", "-o", "json")
+        self.assertEqual({row["end"] for row in json.loads(output)["shards"]}, {None})
+
+    def test_the_export_of_a_group_without_offsets_is_empty(self):
+        self.begin()
+        self.ctl("group", "set", "g", "--max-shards", "1")
+        self.assertEqual(self.ctl("group", "export", "g")[0], "")
