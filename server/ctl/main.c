@@ -315,6 +315,15 @@ static enum ctl_status run(int argc, char **argv)
     return status;
 }
 
+/* A failed allocation comes here too. */
+static void on_failed_check(const char *condition, const char *file, int line, const char *func)
+{
+    (void)func;
+    ensure_set_hook(NULL); /* printing allocates, and may fail too */
+    terminal_print_to(stderr, "rosterctl: out of memory, or an internal error: %s at %s:%d\n",
+                      condition, file, line);
+}
+
 int main(int argc, char **argv)
 {
     /* `rosterctl work` runs this program again under this name. */
@@ -341,5 +350,6 @@ int main(int argc, char **argv)
         completion_print(argc - 1, argv + 1);
         return CTL_OK;
     }
+    ensure_set_hook(on_failed_check);
     return (int)run(argc, argv);
 }

@@ -48,6 +48,7 @@ static void parse(struct document *doc, struct span text)
         is_valid = yaml_parser_load(&parser, &next);
     }
 
+    ensure(parser.error != YAML_MEMORY_ERROR);
     if (!is_valid) {
         at.start_mark = problem_mark(&parser, text);
         document_fail(doc, &at, "invalid YAML: %s%s", parser.problem, advice_on(&parser, text));

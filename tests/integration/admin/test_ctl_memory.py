@@ -2,6 +2,7 @@
 
 import json
 import os
+import signal
 import subprocess
 
 import pytest
@@ -44,6 +45,13 @@ class EndlessInput(Case):
         for args in ("apply", "-f"), ("group", "import", "g"), ("topic", "import", "t"):
             self.assertIn("limit of 128 MiB", self.run_capped([*args, "-"]))
             self.assertIn("limit of 2048 MiB", self.run_capped([*args, huge]))
+
+    @pytest.mark.skipif(memory.IS_SANITIZED, reason="the sanitizer ends the program itself")
+    def test_a_file_that_does_not_fit_into_memory(self):
+        large = self.cluster.directory / "large"
+        large.write_text("topics: {x: {shards: [" + "a," * (30 << 20))
+        error = self.run_capped(["apply", "-f", large], status=-signal.SIGABRT)
+        self.assertIn("out of memory", error)
 
     def test_a_list_of_shards(self):
         """This command would outlive its output."""
