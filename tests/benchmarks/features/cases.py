@@ -251,6 +251,7 @@ FLEET_CHANGES = [
     Case(ctl("group remove-member g0 {member} --force -o json"), once('"member"')),
     Case(admin("POST /v1/groups/g0/remove-member", REMOVAL), once('"member_id"')),
     Case(ctl("group seek g0 bots/bot-0 --to 1 --force --execute"), once(BOT_ROW), after=[SETTLED]),
+    Case(ctl("group seek g0 bots --to 2 --force --execute"), each(BOT_ROW), after=[SETTLED]),
     Case(admin("POST /v1/groups/g0/seek", ONE_SEEK), once('"status"'), after=[SETTLED]),
     Case(do.join_and_leave, once(r"\w+"), after=[SETTLED]),
 ]
