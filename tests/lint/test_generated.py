@@ -11,8 +11,6 @@ import os
 import pathlib
 import re
 
-import pytest
-
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LIMIT_SOURCES = ("server/**/*.[ch]", "raftlog/*.h", "rpc/kafka/*.h")
 FINDINGS_PAGE = "docs/reference/health.md"
