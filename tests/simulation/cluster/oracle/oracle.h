@@ -116,6 +116,7 @@ void oracle_assignment_text(char text[2 * TEXT], struct span assignment);
 /* A group's leader is about to send this assignment. */
 void oracle_assigned(struct sim *sim, const char *text);
 void oracle_record_generation(struct sim *sim, const struct group *group);
+void oracle_record_downgrade(struct sim *sim, const struct group *group);
 void oracle_record_assignment(struct sim *sim, const struct group *group);
 void oracle_check_join(struct sim *sim,
                        const struct machine *machine,

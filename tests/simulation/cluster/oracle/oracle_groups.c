@@ -94,6 +94,13 @@ void oracle_record_generation(struct sim *sim, const struct group *group)
     agree(sim, key, text);
 }
 
+void oracle_record_downgrade(struct sim *sim, const struct group *group)
+{
+    char key[KEY];
+    generation_key(key, group, group->generation, "downgraded");
+    dict_set_number(sim->oracle->dict, key, sim->now_ms);
+}
+
 void oracle_assignment_text(char text[2 * TEXT], struct span assignment)
 {
     if (assignment.len == 0 || assignment.data[0] == 'A') {
@@ -405,6 +412,19 @@ static void check_order(struct sim *sim,
     dict_set_number(sim->oracle->dict, key, generation);
 }
 
+/* A response may wait in the ready queue while the group is downgraded. It is then still that of a
+ * consumer group, which names no leader. */
+static bool precedes_downgrade(struct sim *sim,
+                               const struct group *group,
+                               const struct message *message,
+                               const struct join_group_response *response)
+{
+    char key[KEY];
+    generation_key(key, group, group->generation, "downgraded");
+    bool is_older = message->sent_ms <= dict_number(sim->oracle->dict, key, -1);
+    return is_older && response->leader.len == 0 && response->members_count == 0;
+}
+
 void oracle_check_join(struct sim *sim,
                        const struct machine *machine,
                        const struct message *message,
@@ -417,6 +437,9 @@ void oracle_check_join(struct sim *sim,
     if (member == NULL || group->generation != response->generation_id) {
         sim_fail(sim, "JoinGroup got generation %d, which is not in the state",
                  response->generation_id);
+    }
+    if (precedes_downgrade(sim, group, message, response)) {
+        return;
     }
     char key[KEY];
     char text[TEXT + 2] = "";

@@ -325,6 +325,16 @@ static void before_apply(struct sim *sim, void *ctx, const struct record *record
     }
 }
 
+static void note_downgrade(struct sim *sim,
+                           struct applying *applying,
+                           const struct record_group_downgraded *record)
+{
+    const struct group *group = group_of(sim, applying, record->group);
+    if (group != NULL && group->consumer == NULL) {
+        oracle_record_downgrade(sim, group);
+    }
+}
+
 static void after_apply(struct sim *sim, void *ctx, const struct record *record)
 {
     struct applying *applying = ctx;
@@ -363,6 +373,9 @@ static void after_apply(struct sim *sim, void *ctx, const struct record *record)
             if (group != NULL) {
                 oracle_record_generation(sim, group);
             }
+            break;
+        case RECORD_GROUP_DOWNGRADED:
+            note_downgrade(sim, applying, record->body);
             break;
         case RECORD_SHARDS_GRANTED:
             group = group_of(sim, applying,
