@@ -421,7 +421,7 @@ static bool precedes_downgrade(struct sim *sim,
 {
     char key[KEY];
     generation_key(key, group, group->generation, "downgraded");
-    bool is_older = message->sent_ms <= dict_number(sim->oracle->dict, key, -1);
+    bool is_older = message->started_ms <= dict_number(sim->oracle->dict, key, -1);
     return is_older && response->leader.len == 0 && response->members_count == 0;
 }
 
