@@ -162,6 +162,13 @@ static void begin(int count)
     }
     heartbeat_all(count, 2 * count, 0);
     await_all(count, 2 * count);
+    /* In a large group, the joins do not wait for their target. */
+    while (slot->committed->consumer->assignment_epoch != slot->committed->generation) {
+        harness_commit_round(&harness);
+        harness_tick(&harness, harness.now_ms + 1);
+    }
+    heartbeat_all(count, 2 * count, 0);
+    await_all(count, 2 * count);
     heartbeat_all(count, 2 * count, LONG_POLL_MS);
     harness_commit(&harness);
 }
