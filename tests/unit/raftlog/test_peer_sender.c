@@ -55,10 +55,12 @@ static void on_receiver_ended(void *ctx, enum peer_message_error error, const ch
     receiver = NULL;
 }
 
+static const char *end_reason = "none";
+
 static void on_sender_ended(void *ctx, const char *reason)
 {
     (void)ctx;
-    (void)reason;
+    end_reason = reason;
 }
 
 static void on_sender_closed(void *ctx)
@@ -216,6 +218,7 @@ Test(peer_sender, a_closed_connection_is_noticed_without_a_message)
     connect_ends();
     peer_receiver_stop(receiver, "test");
     run_until_disconnected();
+    cr_assert_str_eq(end_reason, "the receiver closed it");
     close_all();
 }
 
