@@ -299,7 +299,8 @@ static void add_dropout(const struct check *check,
 static bool begins_stay(const struct rebalance *entry, const struct rebalance *dropout)
 {
     if (!dropout->is_classic) {
-        return span_equal(entry->member_id, dropout->member_id);
+        /* A join names the member that has come, and not the one that has departed. */
+        return dropout->cause != CAUSE_JOIN && span_equal(entry->member_id, dropout->member_id);
     }
     /* Its own join may be hidden in the rebalance of another member with its client id. */
     return span_equal(entry->client_id, dropout->client_id) &&

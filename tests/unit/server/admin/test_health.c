@@ -76,14 +76,19 @@ Test(health, members_are_not_idle_during_a_deploy)
     cr_assert_eq(find(check_group, FINDING_IDLE_MEMBERS).count, 2);
 }
 
-static struct finding drop_out_after(int64_t ms, enum rebalance_cause cause)
+static struct finding add_entry_after(int64_t ms, struct rebalance entry)
 {
     check.wall_ms += ms;
-    struct rebalance entry = {
-        .id = (uint64_t)check.wall_ms, .cause = (int8_t)cause, .began_ms = check.wall_ms};
+    entry.id = (uint64_t)check.wall_ms;
+    entry.began_ms = entry.planned_ms = check.wall_ms;
     struct group_slot *slot = state_group_by_id(fixture.state, check.id);
     cr_assert(rebalance_history_put(fixture.state, state_edit_group(fixture.state, slot), &entry));
     return find(check_history, FINDING_FREQUENT_REBALANCES);
+}
+
+static struct finding drop_out_after(int64_t ms, enum rebalance_cause cause)
+{
+    return add_entry_after(ms, (struct rebalance){.cause = (int8_t)cause});
 }
 
 Test(health, five_dropouts_are_reported_until_two_more_would_have_been_due)
@@ -96,6 +101,21 @@ Test(health, five_dropouts_are_reported_until_two_more_would_have_been_due)
     cr_assert_eq(find(check_history, FINDING_FREQUENT_REBALANCES).count, 5);
     check.wall_ms++;
     cr_assert_eq(find(check_history, FINDING_FREQUENT_REBALANCES).count, 0);
+}
+
+Test(health, a_consumer_that_returns_as_another_leaves_does_not_date_that_leave)
+{
+    struct rebalance leave = {
+        .cause = CAUSE_LEAVE, .member_id = SPAN_LITERAL("a"), .members_before = 2, .members = 1};
+    struct rebalance join = {
+        .cause = CAUSE_JOIN, .member_id = leave.member_id, .members_before = 1, .members = 1};
+    track.poll_ms = MINUTE_MS;
+    check.longest_stall_ms = 10 * MINUTE_MS;
+
+    add_entry_after(0, leave);
+    struct finding finding = add_entry_after(MINUTE_MS / 2, join);
+    cr_assert_eq(finding.count, 2);
+    cr_assert_eq(finding.remedy, REMEDY_POLL_INTERVAL);
 }
 
 static struct finding rebalance_after(int64_t ms, enum rebalance_cause cause, int32_t members)
