@@ -29,6 +29,12 @@ def build():
     return tree
 
 
+def tree_of(tarball):
+    """The sources that match its programs. A rehearsal passes a tarball of this version."""
+    is_current = pathlib.Path(tarball).name.startswith(f"roster-{current_version()}-")
+    return ROOT if is_current else build()
+
+
 def unpack(tarball, directory):
     """Returns the folder of the programs. They expect their loader and libraries in /opt/roster,
     so they are pointed at the unpacked ones."""

@@ -29,10 +29,12 @@ class PreviousRelease(UpgradeTest):
     def setUpClass(cls):
         super().setUpClass()
         scratch = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        tree = previous_release.build()
-        folder = tree / ".build/release/server"
         if tarball := os.environ.get("ROSTER_PREVIOUS_RELEASE"):
+            tree = previous_release.tree_of(tarball)
             folder = previous_release.unpack(tarball, scratch)
+        else:
+            tree = previous_release.build()
+            folder = tree / ".build/release/server"
         cls.old, cls.old_rosterctl = str(folder / "rosterd"), str(folder / "rosterctl")
         cls.worker_programs = old_workers.install(tree, scratch)
 
