@@ -8,11 +8,11 @@ from fastapi import FastAPI
 import roster
 
 
-async def work(shard):
-    await shard.sleep(3600)
-
-
 def new_worker(group):
+    async def work(shard):
+        os.write(1, f"process {os.getpid()} works in {group}\n".encode())
+        await shard.sleep(3600)
+
     client = roster.Client(os.environ["ROSTER"])
     name = os.environ.get("NAME")
     return roster.Worker(

@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -44,6 +45,14 @@ class Server:
             response = conn.getresponse()
             return response.status, response.read().decode()
 
+    def await_work(self, processes=1):
+        """For hosted.py. A worker drains only if it has already learned of a shard."""
+
+        def workers():
+            return set(re.findall(r"process \d+ works in \w+", Path("server.log").read_text()))
+
+        wait_until(lambda: len(workers()) == 2 * processes)
+
     def await_exit(self):
         """Returns the server's output."""
         self.process.wait(LONG_S)
@@ -83,7 +92,7 @@ def successor(client, group, **options):
 
 def test_uvicorn_serves_until_all_workers_have_handed_over(node, client, serve):
     server = serve(UVICORN)
-    wait_until(lambda: members(client, "crew") and members(client, "guests"))
+    server.await_work()
 
     server.process.terminate()
     wait_until(lambda: is_draining(node, "crew") and is_draining(node, "guests"))
@@ -100,7 +109,7 @@ def test_uvicorn_serves_until_all_workers_have_handed_over(node, client, serve):
 
 def test_each_process_of_uvicorn_hands_over_before_it_closes_the_port(node, client, serve):
     server = serve([*UVICORN, "--workers=2"])
-    wait_until(lambda: len(members(client, "crew")) == len(members(client, "guests")) == 2)
+    server.await_work(processes=2)
 
     # A service manager signals all processes, so each gets a second signal from Uvicorn's parent.
     os.killpg(server.process.pid, signal.SIGTERM)
@@ -114,7 +123,7 @@ def test_each_process_of_uvicorn_hands_over_before_it_closes_the_port(node, clie
 
 def test_a_second_ctrl_c_ends_the_drain_in_order(node, client, serve):
     server = serve(UVICORN)
-    wait_until(lambda: members(client, "crew"))
+    server.await_work()
     server.process.send_signal(signal.SIGINT)
     wait_until(lambda: is_draining(node, "crew"))
     server.process.send_signal(signal.SIGINT)
@@ -124,7 +133,7 @@ def test_a_second_ctrl_c_ends_the_drain_in_order(node, client, serve):
 
 def test_a_failed_worker_shuts_the_server_down_after_the_other_has_drained(node, client, serve):
     server = serve(UVICORN, NAME="only")
-    wait_until(lambda: members(client, "crew") and members(client, "guests"))
+    server.await_work()
     with successor(client, "crew", name="only"):
         wait_until(lambda: is_draining(node, "guests"))
         assert server.get("/states") == (200, '["failed","active"]')
@@ -193,7 +202,7 @@ def test_gunicorn_serves_until_the_worker_has_handed_over(node, client, serve, o
     else:
         write_flask_readme()
     server = serve([*GUNICORN, option])
-    wait_until(lambda: members(client, "crew"))
+    wait_until(lambda: re.search(r"_shards\{.*\} 2", server.get("/roster/metrics")[1]))
 
     server.process.terminate()
     wait_until(lambda: is_draining(node, "crew"))
