@@ -299,8 +299,9 @@ static void add_dropout(const struct check *check,
 static bool begins_stay(const struct rebalance *entry, const struct rebalance *dropout)
 {
     if (!dropout->is_classic) {
-        /* A join names the member that has come, and not the one that has departed. */
-        return dropout->cause != CAUSE_JOIN && span_equal(entry->member_id, dropout->member_id);
+        /* A member that joins after its leave has not departed again, but replaced another. */
+        bool is_return = entry->cause == CAUSE_LEAVE && dropout->cause == CAUSE_JOIN;
+        return !is_return && span_equal(entry->member_id, dropout->member_id);
     }
     /* Its own join may be hidden in the rebalance of another member with its client id. */
     return span_equal(entry->client_id, dropout->client_id) &&

@@ -103,19 +103,32 @@ Test(health, five_dropouts_are_reported_until_two_more_would_have_been_due)
     cr_assert_eq(find(check_history, FINDING_FREQUENT_REBALANCES).count, 0);
 }
 
-Test(health, a_consumer_that_returns_as_another_leaves_does_not_date_that_leave)
+/* A KIP-848 consumer has an entry with this cause. Half a poll interval later it joins, and the
+ * stalled group does not grow. */
+static enum remedy_id remedy_of_join_after(enum rebalance_cause cause)
 {
-    struct rebalance leave = {
-        .cause = CAUSE_LEAVE, .member_id = SPAN_LITERAL("a"), .members_before = 2, .members = 1};
-    struct rebalance join = {
-        .cause = CAUSE_JOIN, .member_id = leave.member_id, .members_before = 1, .members = 1};
     track.poll_ms = MINUTE_MS;
     check.longest_stall_ms = 10 * MINUTE_MS;
 
-    add_entry_after(0, leave);
-    struct finding finding = add_entry_after(MINUTE_MS / 2, join);
+    struct rebalance entry = {.cause = (int8_t)cause, .member_id = SPAN_LITERAL("a"), .members = 1};
+    entry.members_before = cause == CAUSE_LEAVE ? 2 : 1;
+    add_entry_after(0, entry);
+
+    entry.cause = CAUSE_JOIN;
+    entry.members_before = 1;
+    struct finding finding = add_entry_after(MINUTE_MS / 2, entry);
     cr_assert_eq(finding.count, 2);
-    cr_assert_eq(finding.remedy, REMEDY_POLL_INTERVAL);
+    return finding.remedy;
+}
+
+Test(health, a_consumer_that_returns_as_another_leaves_does_not_date_that_leave)
+{
+    cr_assert_eq(remedy_of_join_after(CAUSE_LEAVE), REMEDY_POLL_INTERVAL);
+}
+
+Test(health, a_consumer_that_is_fenced_soon_after_its_join_was_not_slow)
+{
+    cr_assert_eq(remedy_of_join_after(CAUSE_JOIN), REMEDY_SESSION_TIMEOUT);
 }
 
 static struct finding rebalance_after(int64_t ms, enum rebalance_cause cause, int32_t members)
