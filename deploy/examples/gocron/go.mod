@@ -1,10 +1,11 @@
 module service
 
-go 1.22
+go 1.27
 
-require github.com/go-co-op/gocron/v2 v2.23.2
-
-require roster v0.0.0
+require (
+	github.com/go-co-op/gocron/v2 v2.23.2
+	roster v0.0.0
+)
 
 require (
 	github.com/google/uuid v1.6.0 // indirect

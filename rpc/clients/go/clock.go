@@ -9,11 +9,9 @@ const never = time.Duration(1 << 62)
 
 // sleep waits for the duration, or until done is closed.
 func sleep(done <-chan struct{}, duration time.Duration) {
-	timer := time.NewTimer(duration)
-	defer timer.Stop()
 	select {
 	case <-done:
-	case <-timer.C:
+	case <-time.After(duration):
 	}
 }
 

@@ -13,7 +13,7 @@ var errWork = errors.New("a test")
 // afterThreeFailures returns a shard whose fourth call began at offset 10, the given time ago.
 func afterThreeFailures(age time.Duration) (*member, *handle) {
 	m, s := working(never)
-	for i := 0; i < 3; i++ {
+	for i := range 3 {
 		s.failures.started(int64(i))
 		s.Save(Position{Offset: 10})
 		s.failures.ended(errWork)

@@ -51,7 +51,7 @@ func TestManyLastOffsetsOutlastFailuresAndPrecedeTheRelease(t *testing.T) {
 	const count = 100
 	const format = `{"version": 1, "valid_ms": 600000, "shards": {%s}, "release": {%s}}`
 	var shards, release []string
-	for i := 0; i < count; i++ {
+	for i := range count {
 		shards = append(shards, fmt.Sprintf(`"t/%d": {"owner_epoch": 1}`, i))
 		release = append(release, fmt.Sprintf(`"t/%d": 1`, i))
 	}

@@ -2,7 +2,6 @@ package roster
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"uuid"
 )
 
 const (
@@ -86,24 +86,12 @@ func newMember(ctx context.Context, w *Worker, client *Client, hasJoined bool) *
 	return m
 }
 
-func newUUID() (string, error) {
-	var id [16]byte
-	if _, err := rand.Read(id[:]); err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:]), nil
-}
-
 // runSession returns when the membership and all its work and holds have ended.
 func (m *member) runSession(ctx context.Context) error {
 	defer m.leave()
-	id, err := newUUID()
-	if err != nil {
-		return err
-	}
-	m.path = pathOf("groups", m.Group, "members", id)
+	m.path = pathOf("groups", m.Group, "members", uuid.NewV4().String())
 	leavePath := fmt.Sprintf("%s?restart_timeout_ms=%d", m.path, m.RestartTimeout.Milliseconds())
-	err = m.watchdog.start(ctx, leavePath, &m.client.auth.Credentials, m.log)
+	err := m.watchdog.start(ctx, leavePath, &m.client.auth.Credentials, m.log)
 	if errors.Is(err, errStartCanceled) {
 		return nil
 	}

@@ -19,7 +19,7 @@ const (
 )
 
 // A profile names a function with the whole path of its package.
-var memberRun = reflect.TypeOf((*member)(nil)).Elem().PkgPath() + ".(*member).run"
+var memberRun = reflect.TypeFor[member]().PkgPath() + ".(*member).run"
 
 var mainModule = sync.OnceValue(func() string {
 	if build, ok := debug.ReadBuildInfo(); ok && build.Main.Path != "" {

@@ -90,8 +90,8 @@ func (c *Client) ListShards(ctx context.Context, topic string) ([]string, error)
 func (c *Client) readPage(ctx context.Context, topic, query string) (shardPage, error) {
 	var page shardPage
 	err := c.Call(ctx, http.MethodGet, pathOf("topics", topic, "shards")+query, nil, &page)
-	var failure *RequestError
-	if errors.As(err, &failure) && failure.ErrorName == "UNKNOWN_TOPIC_OR_PARTITION" {
+	failure, ok := errors.AsType[*RequestError](err)
+	if ok && failure.ErrorName == "UNKNOWN_TOPIC_OR_PARTITION" {
 		return shardPage{}, nil
 	}
 	return page, err

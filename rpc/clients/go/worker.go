@@ -171,11 +171,7 @@ func (w *Worker) startSyncs(ctx context.Context) (stop func()) {
 	var running sync.WaitGroup
 	w.firstSyncs.Store(int32(len(w.SyncShards)))
 	for _, config := range w.SyncShards {
-		running.Add(1)
-		go func(config ShardSync) {
-			defer running.Done()
-			w.syncRepeatedly(ctx, config)
-		}(config)
+		running.Go(func() { w.syncRepeatedly(ctx, config) })
 	}
 	return func() {
 		cancel()
