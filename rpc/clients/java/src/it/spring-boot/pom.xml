@@ -10,6 +10,9 @@
   <groupId>com.example</groupId>
   <artifactId>bots</artifactId>
   <version>0</version>
+  <properties>
+    <java.version>25</java.version>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>roster</groupId>

@@ -61,6 +61,6 @@ final class Clock {
   /** Converts a duration, and limits it so that adding it to a time cannot overflow. */
   static long toMs(Duration duration) {
     long ms = TimeUnit.MILLISECONDS.convert(duration);
-    return Math.max(0, Math.min(ms, Long.MAX_VALUE / 2));
+    return Math.clamp(ms, 0, Long.MAX_VALUE / 2);
   }
 }

@@ -195,7 +195,7 @@ final class Endpoint {
   }
 
   private Socket dial(int port, int timeoutMs) throws IOException, InterruptedException {
-    var first = dialer.addresses().get(0);
+    var first = dialer.addresses().getFirst();
     try {
       return dialer.dial(port, timeoutMs);
     } catch (IOException error) {

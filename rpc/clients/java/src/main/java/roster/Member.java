@@ -410,8 +410,7 @@ final class Member {
     }
     // The lease was not renewed, so the next heartbeat has no time for a long poll.
     wakeup();
-    // In Java 17, a record's equals() leaves its class in a cache of the JDK. That would keep the
-    // class loader of an undeployed application.
+    // A real failure with an empty body would be equal to ABANDONED, and must be counted.
     if (response == ABANDONED) { // NOPMD: this one object is meant
       return response;
     }
@@ -464,7 +463,7 @@ final class Member {
 
     // Of the time until the work must stop, the long poll takes half and its response a quarter.
     // That leaves a quarter for trying another node.
-    int leftMs = (int) Math.min(Math.max(lease.stopAtMs() - nowMs, 0), 2 * Nodes.MAX_WAIT_MS);
+    int leftMs = Math.clamp(lease.stopAtMs() - nowMs, 0, 2 * Nodes.MAX_WAIT_MS);
     boolean mayWait = !isUrgent && !report.hasDeferredOffsets();
     int maxWaitMs = (int) Math.min(leftMs / 2, Math.max(heartbeatsEndMs - nowMs, 0));
     int waitMs = mayWait ? maxWaitMs : 0;
@@ -661,7 +660,7 @@ final class Member {
   /** InetAddress.getLocalHost() would depend on DNS. */
   private static String hostName() {
     try {
-      return Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).get(0);
+      return Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).getFirst();
     } catch (IOException notLinux) {
       return System.getenv().getOrDefault("HOSTNAME", "localhost");
     }

@@ -177,7 +177,7 @@ final class Nodes {
         }
       }
     }
-    return backOff(order.get(0), firstError);
+    return backOff(order.getFirst(), firstError);
   }
 
   private Response exchangeWith(Endpoint endpoint, Request request, int timeoutMs, int tokenWaitMs)

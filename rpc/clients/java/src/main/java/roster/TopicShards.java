@@ -54,7 +54,7 @@ record TopicShards(Nodes nodes, String topic) {
   /** Returns whether the owners have released a deleted shard by the deadline. */
   boolean awaitDeletion(String name, long deadlineMs) {
     while (true) {
-      int waitMs = (int) Math.min(Math.max(deadlineMs - Clock.nowMs(), 0), Nodes.MAX_WAIT_MS);
+      int waitMs = Math.clamp(deadlineMs - Clock.nowMs(), 0, Nodes.MAX_WAIT_MS);
       var target = path() + "/" + Nodes.quote(name) + "?wait_ms=" + waitMs;
       var response = nodes.request("DELETE", target, null, waitMs);
       if (!response.isSuccess()) {

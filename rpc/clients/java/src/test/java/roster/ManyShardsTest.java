@@ -60,7 +60,7 @@ class ManyShardsTest extends ServerFixture {
           idle(shard);
         };
     var worker = start(worker(sleeps));
-    long threadId = sleepers.take().getId();
+    long threadId = sleepers.take().threadId();
     try (var hold = worker.hold(ALICE)) {
       for (int offset = 1; offset <= 50; offset++) {
         hold.save(offset);
