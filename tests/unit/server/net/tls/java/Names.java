@@ -135,13 +135,14 @@ public class Names {
     return out.toByteArray();
   }
 
-  /** Java 17 reads T61String and BMPString as if they were UTF-8. Roster does not copy that. */
   static byte[] value() {
     String text = some(6, LETTERS), ascii = text.replaceAll("[^\\x00-\\x7f]", "");
+    String basic = text.replaceAll("[^\\x00-\\x{ffff}]", "");
     return switch (random.nextInt(10)) {
       case 0 -> der(19, ascii.getBytes(StandardCharsets.US_ASCII));
       case 1 -> der(22, ascii.getBytes(StandardCharsets.US_ASCII));
-      case 2 -> der(20, ascii.getBytes(StandardCharsets.US_ASCII));
+      case 2 -> der(20, text.getBytes(StandardCharsets.ISO_8859_1));
+      case 3 -> der(30, basic.getBytes(StandardCharsets.UTF_16BE));
       case 4 -> der(28, text.getBytes(java.nio.charset.Charset.forName("UTF-32BE")));
       case 5 -> der(18, some(4, "1", " ").getBytes(StandardCharsets.US_ASCII));
       default -> der(12, text.getBytes(StandardCharsets.UTF_8));
