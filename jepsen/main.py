@@ -120,9 +120,8 @@ def prepare(options, suite=None):
     if missing or clock.library() is None:
         sys.exit(f"missing: {' '.join(missing) or 'libfaketime'}")
     if not options.no_clients:
-        if shutil.which("go") is None:
-            install_packages("golang-go")  # for Porcupine
-        if check.prepare() != VALID:
+        verdict = check.prepare()
+        if verdict != VALID:
             sys.exit(INVALID)
     if suite is None:
         return build

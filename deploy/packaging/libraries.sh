@@ -32,8 +32,7 @@ package_node() { # DIRECTORY
 
 # It also installs the jar into Maven's local repository, where the starter finds the client.
 package_java() { # DIRECTORY
-    command -v javadoc >/dev/null || "$root/deploy/need" default-jdk-headless
-    command -v mvn >/dev/null || "$root/deploy/need" maven
+    hash javac mvn || reject "Install JDK 25 and Maven 3.10, and put them on the PATH."
     mvn --batch-mode --quiet --file "$1" -Dmaven.test.skip \
         -Dproject.build.outputTimestamp="$SOURCE_DATE_EPOCH" install javadoc:jar
     cp "$1"/target/*.jar "$made"

@@ -35,7 +35,7 @@ def build():
     if program.exists() and program.stat().st_mtime > last_change:
         return program
     if shutil.which("go") is None:
-        raise Unavailable("there is no go; Debian's golang-go will do")
+        raise Unavailable("there is no go; install Go 1.27 or later, and put it on the PATH")
     CACHE.mkdir(parents=True, exist_ok=True)
     _run(["go", "build", "-o", str(program), "."], cwd=SOURCE)
     return program

@@ -1,6 +1,6 @@
 """Starts, kills and restarts a real Kafka on this machine, and runs Kafka's own programs.
 
-    install()                                         # Java, and Kafka from Maven Central
+    install()                                         # Kafka from Maven Central
     with Kafka(3, base_port=32000) as kafka:          # starts, and waits for all brokers
         kafka.kill(2)                                 # SIGKILL
         kafka.start(2)
@@ -24,6 +24,7 @@ import signal
 import subprocess
 import tempfile
 
+from tests.harness import toolchains
 from tests.harness.timing import wait_until
 from tests.harness.wire import Connection
 
@@ -85,17 +86,15 @@ def jars_of(project):
 
 
 def install(project=""):
-    """Installs Java and the jars of jars/PROJECT/pom.xml, unless they are there. The default is the
-    current Kafka. Several processes may call it."""
+    """Installs the jars of jars/PROJECT/pom.xml, unless they are there. The default is the current
+    Kafka. Several processes may call it."""
+    toolchains.require("javac", "mvn")
     jars = jars_of(project)
     pom = HERE / "jars" / project / "pom.xml"
     stamp = jars.with_name("installed")  # a copy of the pom.xml that was installed last
     jars.parent.mkdir(parents=True, exist_ok=True)
     with jars.with_name("lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        needed = {"javac": "default-jdk-headless", "mvn": "maven"}
-        if missing := [package for name, package in needed.items() if not shutil.which(name)]:
-            subprocess.run([ROOT / "deploy/need", *missing], check=True)
         if stamp.exists() and stamp.read_text() == pom.read_text():
             return
         shutil.rmtree(jars, ignore_errors=True)  # it may have another release

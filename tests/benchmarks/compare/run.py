@@ -22,14 +22,10 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 
 from tests.benchmarks.generator import ROOT, Generator, Programs, need, pairs
+from tests.harness import toolchains
 
-need(
-    "python3-psutil",
-    "python3-prometheus-client",
-    "python3-matplotlib",
-    "golang-go",
-    "ca-certificates",
-)
+toolchains.require("go")
+need("python3-psutil", "python3-prometheus-client", "python3-matplotlib", "ca-certificates")
 
 import psutil
 

@@ -1,7 +1,7 @@
 """Rehearses the release of contributing.md in a copy of the project under example.test: names it,
 builds a release, publishes it to stand-ins through failures, and installs it from them alone.
 
-Needs root, micromamba, and a current Go and Node.js.
+Needs root, micromamba, and a current Go, Node.js, JDK and Maven.
 
 All tools are real, and so are the OCI registry, the Python index and the npm registry. It cannot
 show:
@@ -351,7 +351,13 @@ def test_a_go_worker(published, machine):
 
 
 def test_a_java_worker(published, machine):
-    machine.install("default-jdk-headless maven")
+    # Debian's are too old. With -L, the JDK's trust store is copied even if it is a link.
+    versions = run("mvn --batch-mode --version")
+    jdk = re.search("runtime: (.*)", versions)[1]
+    maven = re.search("Maven home: (.*)", versions)[1]
+    run(f"cp -rL {jdk} {machine.root}/usr/local/jdk")
+    run(f"cp -rL {maven} {machine.root}/usr/local/maven")
+    machine.run("ln -s /usr/local/jdk/bin/java{,c} /usr/local/maven/bin/mvn /usr/local/bin")
     shutil.copy("rpc/clients/java/Example.java", machine.home)
     # The client comes as a dependency of the starter, so both must resolve.
     (machine.home / "pom.xml").write_text(f"""
