@@ -1,6 +1,12 @@
 'use strict';
 // The program of the watchdog, which watchdog.js describes. Its argument is the worker's pid.
 
+const LOG_FD = 4; // It follows the channel, and is the last one that the worker passes on.
+
+// This must come before any module that loads node:tls. Node then reads its CA files in a thread,
+// whose descriptor looks like an inherited one.
+require('./descriptors').closeInheritedAbove(LOG_FD);
+
 const fs = require('node:fs');
 const timers = require('node:timers/promises');
 const { promisify } = require('node:util');
@@ -12,11 +18,9 @@ const { CLOCK_POLL_MS, now } = require('./time');
 const { Transport } = require('./transport');
 const { GREETING } = require('./watchdog');
 
-const LOG_FD = 4; // It follows the channel, and is the last one that the worker passes on.
 const LOG_RETRY_MS = 20;
 const EXIT_POLL_MS = 10;
 const EXIT_POLL_COUNT = 100;
-const O_CLOEXEC = 0o2000000;
 const KILL_ADVICE =
   'The likely cause is a blocked event loop, or else work that did not stop while no node was ' +
   'reachable. Shorten such work, or raise sessionTimeoutMs';
@@ -156,27 +160,7 @@ async function deleteMember() {
   }
 }
 
-// Releases the worker's ports and locks, since this process outlives it. Node passes on some that
-// it did not open itself, and only they lack O_CLOEXEC.
-function closeInheritedDescriptors() {
-  const directory = '/proc/self/fdinfo'; // Only Linux has it.
-  if (!fs.existsSync(directory)) {
-    return;
-  }
-  for (const fd of fs.readdirSync(directory).map(Number)) {
-    try {
-      const [, flags] = /^flags:\s*(\d+)/m.exec(fs.readFileSync(`${directory}/${fd}`, 'utf8'));
-      if (fd > LOG_FD && (parseInt(flags, 8) & O_CLOEXEC) === 0) {
-        fs.closeSync(fd);
-      }
-    } catch {
-      // It is closed by now, like the one that has listed the directory.
-    }
-  }
-}
-
 async function main() {
-  closeInheritedDescriptors();
   // The worker reads this pipe, and Node may write to it after a crash, as with NODE_DEBUG.
   process.stderr.on('error', () => {});
   // A service manager signals all processes, and this one must end last.

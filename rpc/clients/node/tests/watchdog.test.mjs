@@ -1,12 +1,14 @@
 // The start of the watchdog. deadlines.test.mjs tests what it does afterwards.
 
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposable, open } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import sea from 'node:sea';
 import { test } from 'node:test';
 import { Worker as Thread } from 'node:worker_threads';
 import { newWorker, start, startFakeNode, until, whileRunning } from './helpers.mjs';
@@ -62,12 +64,7 @@ test('a process that was started as a watchdog starts no worker', async (t) => {
 });
 
 test("Node's single executable starts no worker", async (t) => {
-  const sea = await import('node:sea').catch(() => undefined);
-  if (!sea) {
-    t.skip('it needs Node 20.12');
-    return;
-  }
-  replace(t, sea.default, 'isSea', () => true);
+  replace(t, sea, 'isSea', () => true);
   await assertNoStart(t, /single executable/);
 });
 
@@ -75,6 +72,27 @@ test("Bun's single executable starts no worker", async (t) => {
   replace(t, process.versions, 'bun', '1.0.0');
   replace(t, globalThis, 'Bun', { main: '/$bunfs/root/application' });
   await assertNoStart(t, /single executable/);
+});
+
+test('the watchdog leaves open the CA file that Node reads', { timeout: 120000 }, async (t) => {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'roster-'));
+  const certificates = join(directory.path, 'ca.pem');
+  execFileSync('mkfifo', [certificates]);
+  // While this end is open, Node's thread goes on reading the other one.
+  await using writer = await open(certificates, 'r+');
+  replace(t, process.env, 'NODE_EXTRA_CA_CERTS', certificates);
+  const { client } = await startFakeNode(t);
+  const pidFile = join(directory.path, 'pid');
+  replaceNode(t, `echo $$ >'${pidFile}'; exec '${process.execPath}' "$@"`);
+
+  const worker = newWorker(client);
+  await whileRunning(worker, async () => {
+    await until(() => t.signal.aborted || worker.shards().length > 0);
+    const descriptors = `/proc/${Number(readFileSync(pidFile, 'utf8'))}/fd`;
+    const isOpen = () => spawnSync('ls', ['-l', descriptors]).stdout.includes(certificates);
+    await until(() => t.signal.aborted || isOpen());
+    await writer.close();
+  });
 });
 
 test("the end of a worker's thread kills no child of the process", async (t) => {
@@ -155,13 +173,6 @@ test('a crash frees the shards despite NODE_DEBUG', { timeout: 120000 }, (t) =>
 );
 
 test("the watchdog works under Node's permission model", { timeout: 120000 }, async (t) => {
-  const flag = ['--permission', '--experimental-permission'].find((name) =>
-    process.allowedNodeEnvironmentFlags.has(name),
-  );
-  if (!flag) {
-    t.skip('it needs Node 20');
-    return;
-  }
   const reads = [dirname(dirname(LIBRARY)), '/proc'].map((path) => `--allow-fs-read=${path}/*`);
-  await assertCleanCrash(t, [flag, '--allow-child-process', ...reads]);
+  await assertCleanCrash(t, ['--permission', '--allow-child-process', '--allow-net', ...reads]);
 });
