@@ -54,11 +54,7 @@ function isSingleExecutable() {
   if (process.versions.bun) {
     return globalThis.Bun.main.startsWith('/$bunfs/');
   }
-  try {
-    return require('node:sea').isSea();
-  } catch {
-    return false; // Node has that module since 20.12.
-  }
+  return require('node:sea').isSea();
 }
 
 // The worker's end of the channel.

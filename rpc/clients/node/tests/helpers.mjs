@@ -105,9 +105,8 @@ export function mockClock(t) {
 
 // Returns a promise with the function `open`, which resolves it.
 export function gate() {
-  let open;
-  const promise = new Promise((resolve) => (open = resolve));
-  return Object.assign(promise, { open });
+  const { promise, resolve } = Promise.withResolvers();
+  return Object.assign(promise, { open: resolve });
 }
 
 export async function serve(t, handler, port = 0, host = '127.0.0.1') {
