@@ -14,14 +14,14 @@ import time
 from collections.abc import Callable
 from concurrent import futures
 from pathlib import Path
-from typing import TypeVar, Union
+from typing import TypeVar
 
 from . import _forks
 from ._log_queue import queued_log
 from ._runtime import spawn
 
 T = TypeVar("T")
-File = Union[str, "os.PathLike[str]", None]
+File = str | os.PathLike[str] | None
 # An argument overrides the environment for its whole group, so that identities are never mixed.
 GROUPS = (
     ("ca_file",),
@@ -30,7 +30,6 @@ GROUPS = (
     ("password", "password_file"),
 )
 PROVIDER_TIMEOUT_S = 10  # A token provider that has not returned by then is called again.
-X509_V_FLAG_PARTIAL_CHAIN = 0x80000
 
 
 class CredentialsError(Exception):
@@ -178,8 +177,8 @@ class Credentials:
         ca, cert, key = map(self.settings.get, names)
         try:
             context = ssl.create_default_context(cafile=ca)
-            # The file may hold only an intermediate CA. The flag has no name before Python 3.10.
-            context.verify_flags |= X509_V_FLAG_PARTIAL_CHAIN
+            # The file may hold only an intermediate CA.
+            context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
             if cert:
                 context.load_cert_chain(cert, key, password="")  # Never prompt.
         except ssl.SSLError as error:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from http import HTTPStatus
 
 MAX_WRAPPING_DEPTH = 32  # A chain of causes can be a cycle.
@@ -95,11 +94,8 @@ def is_shard_lost(error: BaseException | None, depth: int = 0) -> bool:
         return False
     if isinstance(error, ShardLostError):
         return True
-    if sys.version_info >= (3, 11):
-        from builtins import BaseExceptionGroup
-
-        if isinstance(error, BaseExceptionGroup):
-            # Another task's real failure must not be hidden.
-            return all(is_shard_lost(each, depth + 1) for each in error.exceptions)
+    if isinstance(error, BaseExceptionGroup):
+        # Another task's real failure must not be hidden.
+        return all(is_shard_lost(each, depth + 1) for each in error.exceptions)
     # __context__ is no wrapping: a cleanup that fails in a `finally` has it too.
     return is_shard_lost(error.__cause__, depth + 1)

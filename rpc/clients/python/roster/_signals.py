@@ -14,10 +14,9 @@ import signal
 import threading
 from collections.abc import Callable, Iterator
 from types import FrameType
-from typing import Optional, Union
 
-Handler = Callable[[int, Optional[FrameType]], object]
-Handlers = dict[int, Union[Handler, int, None]]
+Handler = Callable[[int, FrameType | None], object]
+Handlers = dict[int, Handler | int | None]
 
 SIGNALS = signal.SIGTERM, signal.SIGINT
 is_handling = threading.Event()

@@ -7,7 +7,6 @@ import random
 import time
 from collections.abc import Callable, Iterable, Sequence
 from http import HTTPStatus
-from typing import Union
 from urllib.parse import quote
 
 from ._errors import RequestError, SyncConflictError
@@ -30,7 +29,7 @@ class StreamShard:
     """The names of at most two shards that must be finished first. None and "" are left out."""
 
 
-ShardList = Union[Iterable[str], Iterable[StreamShard]]
+ShardList = Iterable[str] | Iterable[StreamShard]
 
 
 @dataclasses.dataclass(frozen=True)

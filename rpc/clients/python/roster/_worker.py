@@ -13,7 +13,7 @@ import threading
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from functools import partial
-from typing import Literal, Union
+from typing import Literal
 
 from . import _children, _signals, _watchdog
 from ._client import Client
@@ -30,7 +30,7 @@ from ._status import Metric, State, Status, to_metrics
 from ._topics import ShardList, name_list
 from ._transport import Json
 
-ListShards = Callable[[], Union[ShardList, Awaitable[ShardList]]]
+ListShards = Callable[[], ShardList | Awaitable[ShardList]]
 SIGNAL_POLL_S = 0.5
 LINGER_S = 1  # Routers learn of a handover within this time.
 

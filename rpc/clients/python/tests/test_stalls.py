@@ -55,9 +55,8 @@ JOINS = [
     lambda *both: asyncio.wait(list(map(asyncio.create_task, both))),
     lambda *both: asyncio.wait_for(asyncio.gather(*both), 3600),
     lambda *both: asyncio.create_task(one_by_one(*both)),
+    in_task_group,
 ]
-if sys.version_info >= (3, 11):
-    JOINS.append(in_task_group)
 
 
 class Stalls(unittest.TestCase):

@@ -54,7 +54,7 @@ def test_it_passes_on_results_and_errors(run):
         assert await shard.wait_for(feed.__anext__()) == 7
         with pytest.raises(StopAsyncIteration):
             await shard.wait_for(feed.__anext__())
-        with pytest.raises(asyncio.TimeoutError):
+        with pytest.raises(TimeoutError):
             await shard.wait_for(asyncio.wait_for(asyncio.Event().wait(), 0.01))
 
     run(scenario)

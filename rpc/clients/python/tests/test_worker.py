@@ -1,7 +1,6 @@
 """A worker's options, life cycle, events and heartbeats."""
 
 import asyncio
-import builtins
 import http.server
 import json
 import logging
@@ -108,11 +107,10 @@ def test_a_lost_shard_is_not_failing_work(client, is_wrapped, caplog):
     assert not any(heartbeat["failures"] for heartbeat in heartbeats(requests))
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="needs exception groups")
 def test_a_lost_shard_does_not_hide_the_failure_of_another_task():
     lost = roster.ShardLostError()
-    assert is_shard_lost(builtins.ExceptionGroup("tasks", [lost, lost]))
-    assert not is_shard_lost(builtins.ExceptionGroup("tasks", [lost, OSError()]))
+    assert is_shard_lost(ExceptionGroup("tasks", [lost, lost]))
+    assert not is_shard_lost(ExceptionGroup("tasks", [lost, OSError()]))
 
 
 def test_a_lost_shard_does_not_hide_a_failed_cleanup():
