@@ -4,9 +4,11 @@ import pathlib
 import shutil
 import subprocess
 
-from tests.harness.programs import ROOT, need
+from tests.harness import toolchains
+from tests.harness.programs import ROOT
 
 PINS = ROOT / "tests/pins"
+MAKE_VENV = PINS / "make-venv"
 
 
 def requirements(name):
@@ -14,10 +16,8 @@ def requirements(name):
 
 
 def install_python(name, venv):
+    subprocess.run([MAKE_VENV, venv, requirements(name)], check=True)
     pip = pathlib.Path(venv) / "bin/pip"
-    if not pip.exists():
-        need("python3-venv")
-        subprocess.run(["/usr/bin/python3", "-m", "venv", venv], check=True)
     subprocess.run([pip, "install", "--quiet", "-r", requirements(name)], check=True)
 
 
@@ -27,8 +27,7 @@ def install_node(name, folder):
     stamp = folder / "node_modules/.installed"
     if stamp.exists() and stamp.read_text() == lock:
         return
-    if not shutil.which("npm"):
-        need("npm")
+    toolchains.require("npm")
     folder.mkdir(parents=True, exist_ok=True)
     for file in "package.json", "package-lock.json":
         shutil.copy(PINS / name / file, folder)

@@ -15,8 +15,8 @@ import sys
 import tempfile
 
 from tests.compatibility.releases import released
-from tests.harness import pins
-from tests.harness.programs import ROOT, need
+from tests.harness import pins, toolchains
+from tests.harness.programs import ROOT
 
 PYTHON_TOOLS = ROOT / ".cache/lint/python"
 NODE_LIBRARY = ROOT / "rpc/clients/node"
@@ -72,7 +72,7 @@ def check_javascript(paths):
             print(f"{path}: begin it with // @ts-check, and give its functions types in JSDoc")
         yield is_marked
     if sources := without_tests(paths):
-        tsc = [NODE_TOOLS / ".bin/tsc", "--noEmit", "--strict", "--allowJs", "--target", "es2022"]
+        tsc = [NODE_TOOLS / ".bin/tsc", "--noEmit", "--strict", "--allowJs", "--target", "es2025"]
         tsc += ["--module", "preserve", "--typeRoots", NODE_TOOLS / "@types", "--types", "node"]
         yield passes(*tsc, *sources)
 
@@ -127,9 +127,7 @@ def new_files():
 
 def check(paths):
     """Runs all checks of these files, whose paths begin at the root. Returns whether all pass."""
-    for program, package in ("npm", "npm"), ("javac", "default-jdk-headless"), ("mvn", "maven"):
-        if not shutil.which(program):
-            need(package)
+    toolchains.require("npm", "javac", "mvn")
     results = []
     for check_language, suffixes in LANGUAGES.items():
         if selected := [path for path in paths if suffix_of(path) in suffixes]:

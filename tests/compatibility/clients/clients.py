@@ -12,18 +12,18 @@ import re
 import shutil
 import subprocess
 
+from tests.harness import pins, toolchains
+
 HERE = pathlib.Path(__file__).resolve().parent
 CACHE = HERE.parents[2] / ".cache" / "clients"
 WITH_PACKAGES = ["env", f"PYTHONPATH={HERE.parents[2]}"]  # Python clients import program.py
 DEBIAN_PYTHON = "/usr/bin/python3"
 NEED = HERE.parents[2] / "deploy/need"
 
-# Maps a tool, or a file of it, to the packages that bring it to Debian 12.
+# Maps a tool, or a file of it, to the packages that bring it to Debian 12. The other tools are
+# toolchains.
 PACKAGES = {
     "python3": ["python3", "python3-venv"],
-    "javac": ["default-jdk-headless"],
-    "mvn": ["maven"],
-    "cmake": ["cmake"],
     "cc": ["gcc", "libc6-dev"],
     "g++": ["g++"],
     "make": ["make"],
@@ -34,14 +34,6 @@ PACKAGES = {
     "/usr/include/zlib.h": ["zlib1g-dev"],
     "/usr/lib/python3/dist-packages/confluent_kafka": ["python3-confluent-kafka"],
     "/usr/lib/python3/dist-packages/kafka": ["python3-kafka"],
-}
-# Toolchains of languages, which this program does not install. The machine decides on their
-# releases.
-TOOLCHAINS = {
-    "node": "Node.js 18 or later, from its makers or by apt-get install nodejs npm",
-    "npm": "it comes with Node.js, or by apt-get install npm",
-    "go": "the current release of Go (Debian 12's golang is older than go.mod asks for)",
-    "cargo": "a current Rust (Debian 12's is older than rust-rdkafka asks for)",
 }
 # A small Java VM, because many of them share the machine for a few minutes.
 JVM = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx128m"]
@@ -76,7 +68,8 @@ class Client:
 def _pip(name, *options):
     venv = CACHE / name
     return [
-        (HERE, [DEBIAN_PYTHON, "-m", "venv", "--clear", str(venv)]),
+        (HERE, ["rm", "-rf", str(venv)]),
+        (HERE / name, [str(pins.MAKE_VENV), str(venv), "requirements.txt"]),
         (
             HERE / name,
             [str(venv / "bin/pip"), "install", "--quiet", *options, "-r", "requirements.txt"],
@@ -155,8 +148,7 @@ CONFLUENT = Client(
     "confluent-kafka",
     _python("confluent-kafka", "confluent-kafka"),
     ALL,
-    ["python3"],
-    _pip("confluent-kafka"),
+    steps=_pip("confluent-kafka"),
 )
 KAFKAJS = Client(
     "kafkajs",
@@ -186,8 +178,7 @@ CURRENT = [
         "kafka-python",
         _python("kafka-python", "kafka-python"),
         ALL,
-        ["python3"],
-        _pip("kafka-python"),
+        steps=_pip("kafka-python"),
     ),
     KAFKAJS,
     JAVA,
@@ -217,7 +208,7 @@ def _librdkafka():
 
 
 LIBRDKAFKA = CACHE / "librdkafka" / "wheel" / "confluent_kafka.libs"
-LIBRDKAFKA_TOOLS = ["python3", "cc", "cmake", "make", "/usr/include/librdkafka/rdkafka.h"]
+LIBRDKAFKA_TOOLS = ["cc", "cmake", "make", "/usr/include/librdkafka/rdkafka.h"]
 
 MORE = [
     Client(
@@ -248,16 +239,12 @@ MORE = [
     _node_rdkafka("node-rdkafka", "node-rdkafka"),
     Client(
         "platformatic",
-        [f"{CACHE}/platformatic/node_modules/.bin/node", f"{HERE}/platformatic/client.mjs"],
+        ["node", f"{HERE}/platformatic/client.mjs"],
         ["commit", "static", "failover", "return"],
         ["node", "npm"],
         _npm("platformatic"),
         {"NODE_PATH": f"{CACHE}/platformatic/node_modules"},
-        notes=[
-            "has no patterns",
-            "a static member leaves when it is closed",
-            "needs Node.js 22 or later, and is tested with 24 from npm",
-        ],
+        notes=["has no patterns", "a static member leaves when it is closed"],
     ),
     _java("java-3.9"),
     Client(
@@ -284,7 +271,7 @@ MORE = [
         _pip("kafka-python-2.0.2"),
         notes=["has no static members"],
     ),
-    Client("aiokafka", _python("aiokafka", "aiokafka"), ALL, ["python3"], _pip("aiokafka")),
+    Client("aiokafka", _python("aiokafka", "aiokafka"), ALL, steps=_pip("aiokafka")),
     Client(
         "rust-rdkafka",
         [f"{CACHE}/rust-rdkafka/release/client"],
@@ -374,8 +361,7 @@ CLICKHOUSE = Client(
     "clickhouse",
     [*WITH_PACKAGES, f"{CACHE}/clickhouse/bin/python", f"{HERE}/clickhouse/ingest.py"],
     [],
-    ["python3"],
-    _pip("clickhouse", "--no-compile"),
+    steps=_pip("clickhouse", "--no-compile"),
 )
 
 # The clients that test_common runs, and those of test_all. clients.md has
@@ -418,9 +404,9 @@ def install_tools(clients):
         tool: client.name for client in clients for tool in client.tools if not _is_there(tool)
     }
     lines = [
-        f"{name} needs {tool}: {TOOLCHAINS[tool]}"
+        f"{name} needs {tool}: {toolchains.advice(tool)}"
         for tool, name in lacking.items()
-        if tool in TOOLCHAINS
+        if tool in toolchains.RELEASES
     ]
     if any("go" in client.tools for client in clients) and "go" not in lacking:
         lines += _old_go()
@@ -451,7 +437,7 @@ def _old_go():
     need = min(tuple(map(int, wanted.groups())), (1, 21))
     if tuple(map(int, found.groups())) >= need:
         return []
-    return [f"franz-go needs Go {wanted[1]}.{wanted[2]}, found {found[0]}: {TOOLCHAINS['go']}"]
+    return [f"franz-go cannot be built with {found[0]}: {toolchains.advice('go')}"]
 
 
 def install(client):
@@ -488,6 +474,8 @@ def _install_if_changed(client):
 def _mark(client):
     """A digest of the client's files and of the commands that install it."""
     digest = hashlib.sha256(repr(client.steps).encode())
+    if any(str(pins.MAKE_VENV) in command for _, command in client.steps):
+        digest.update((HERE.parents[2] / ".python-version").read_bytes())
     for folder in (HERE / client.place().name, *(HERE / shared for shared in _shared(client))):
         for path in sorted(folder.rglob("*")):
             if path.is_file() and "__pycache__" not in path.parts:

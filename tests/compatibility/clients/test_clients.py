@@ -4,6 +4,7 @@ import unittest
 from unittest import mock
 
 from tests.compatibility.clients import clients
+from tests.harness import toolchains
 
 
 def client(*tools):
@@ -25,7 +26,7 @@ class Tools(unittest.TestCase):
     def test_every_tool_comes_from_somewhere(self):
         for one in (*clients.EVERY, *clients.DEBIAN):
             self.assertEqual(
-                set(one.tools) - set(clients.PACKAGES) - set(clients.TOOLCHAINS), set()
+                set(one.tools) - set(clients.PACKAGES) - set(toolchains.RELEASES), set()
             )
 
     def test_packages_are_installed_together_and_once(self):
@@ -34,7 +35,7 @@ class Tools(unittest.TestCase):
         self.assertEqual(self.install(wanted, set()), [])
 
     def test_a_toolchain_is_named(self):
-        with self.assertRaisesRegex(clients.InstallError, "^some needs cargo: a current Rust"):
+        with self.assertRaisesRegex(clients.InstallError, r"^some needs cargo: install Rust 1\."):
             self.install([client("cargo", "cc")], {"cargo", "cc"})
 
     def test_packages_that_cannot_be_installed(self):

@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 
-from tests.harness import timing
+from tests.harness import pins, timing
 from tests.harness.metrics import Metrics
 from tests.harness.programs import ROOT, ROSTERCTL
 from tests.harness.timing import wait_until
@@ -39,9 +39,8 @@ CURRENT_CLIENT = ROOT / ".cache/game_day/venv"
 
 def install():
     testbed.install()
-    if not (CURRENT_CLIENT / "bin/pip").exists():
-        subprocess.run([sys.executable, "-m", "venv", CURRENT_CLIENT], check=True)
     requirements = ROOT / "tests/compatibility/clients/confluent-kafka/requirements.txt"
+    subprocess.run([pins.MAKE_VENV, CURRENT_CLIENT, requirements], check=True)
     subprocess.run([CURRENT_CLIENT / "bin/pip", "install", "-q", "-r", requirements], check=True)
 
 

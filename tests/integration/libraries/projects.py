@@ -12,8 +12,8 @@ import subprocess
 import tempfile
 from unittest import mock
 
-from tests.harness import pins
-from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD, need
+from tests.harness import pins, toolchains
+from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD
 from tests.harness.timing import IS_FULL, TIMEOUT_FACTOR
 
 # deploy/release/set-address changes it.
@@ -37,7 +37,7 @@ class Python:
             "venv/bin/python -m build --no-isolation --outdir dist $LIBRARY_DIR",
             "venv/bin/pip install --no-index dist/*.whl",
             # The library must work without any of the tools.
-            "/usr/bin/python3 -m venv --without-pip bare",
+            "venv/bin/python -m venv --without-pip bare",
             "venv/bin/pip --python bare/bin/python install --no-index dist/*.whl",
             "bare/bin/python -I -c 'import roster.probes, roster.testing'",
             "cp $LIBRARY_DIR/example*.py .",
@@ -64,8 +64,7 @@ class Node:
     counter = ["node", "counter.mjs"]
 
     def install(self):
-        if not shutil.which("npm"):
-            need("npm")
+        toolchains.require("node", "npm")
         shell(
             "echo '{}' >package.json",
             "npm pack $LIBRARY_DIR",
@@ -76,7 +75,7 @@ class Node:
     def lint(self):
         shell(
             "cd $LIBRARY_DIR; npm ci --no-audit; npm run lint",
-            "$LIBRARY_DIR/node_modules/.bin/tsc --noEmit --strict --module node16 --target es2022"
+            "$LIBRARY_DIR/node_modules/.bin/tsc --noEmit --strict --module nodenext --target es2025"
             " --typeRoots $LIBRARY_DIR/node_modules/@types --types node types.mts",
         )
 
@@ -89,8 +88,7 @@ class Go:
     counter = ["bin/counter"]
 
     def install(self):
-        status = subprocess.call("go list log/slog", shell=True)
-        assert status == 0, "The library needs Go 1.21 or later, which is newer than Debian 12's."
+        toolchains.require("go")
         shell(
             "cp -r $LIBRARY_DIR/{example,internal/counter} .",
             "go mod init project",
@@ -118,9 +116,7 @@ class Java:
 
     @staticmethod
     def maven(arguments, directory="."):
-        for program, package in ("javac", "default-jdk-headless"), ("mvn", "maven"):
-            if not shutil.which(program):
-                need(package)
+        toolchains.require("javac", "mvn")
         options = 'MAVEN_OPTS="$MAVEN_OPTS -XX:TieredStopAtLevel=1"'
         shell(f"cd {directory}; {options} mvn --batch-mode {arguments}")
 

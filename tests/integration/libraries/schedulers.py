@@ -10,7 +10,7 @@ import shutil
 import subprocess
 
 from tests.harness import pins
-from tests.harness.programs import ROOT, need
+from tests.harness.programs import ROOT
 from tests.integration.deploy.commands import listing
 from tests.integration.libraries.projects import GO_MODULE
 
@@ -99,13 +99,12 @@ def commands_of(beginning):
 
 
 def apscheduler(directory):
-    need("python3-venv")
     copy_example("apscheduler", directory)
     build, (python, program) = commands_of("pip install")
     shutil.copytree(ROOT / "rpc/clients/python", directory / "library")  # pip builds in place
     build = build.replace("../../../rpc/clients/python", "./library")
     pinned = f"PIP_CONSTRAINT={pins.requirements('python-guides')} {build}"
-    shell(f"/usr/bin/python3 -m venv venv; . venv/bin/activate; {pinned}", directory)
+    shell(f"{pins.MAKE_VENV} venv; . venv/bin/activate; {pinned}", directory)
 
     (directory / "tested").mkdir()
     shutil.copy(directory / program, directory / "tested")

@@ -10,7 +10,7 @@ import shutil
 import subprocess
 
 from tests.harness import pins
-from tests.harness.programs import ROOT, need
+from tests.harness.programs import ROOT
 from tests.integration.libraries import node_readme
 from tests.integration.libraries.projects import Java
 
@@ -75,14 +75,13 @@ def net_http(directory):
 
 @service
 def fastapi(directory):
-    need("python3-venv")
     section = copy_section("rpc/clients/python/README.md", "FastAPI", directory)
     [packages] = re.findall(r"^    pip install (.*)", section, re.M)
     [start] = re.findall(r"^    (uvicorn .*)", section, re.M)
     shutil.copytree(ROOT / "rpc/clients/python", directory / "library")  # pip builds in place
     versions = pins.requirements("python-guides")
     script = f"""
-        /usr/bin/python3 -m venv venv
+        {pins.MAKE_VENV} venv
         PIP_CONSTRAINT={versions} venv/bin/pip install ./library {packages}
     """
     subprocess.run(["bash", "-ec", script], cwd=directory, check=True, timeout=300)

@@ -43,8 +43,6 @@ def runtime_of(project):
     program = Path(shutil.which(project.counter[0])).resolve()
     if isinstance(project, projects.Java):
         return program, [program.parents[1], *Path("/etc").glob("java-*")]
-    if isinstance(project, projects.Node):
-        return program, list(Path("/usr/share").glob("nodejs"))  # Debian's build loads it
     return program, []
 
 

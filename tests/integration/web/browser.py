@@ -1,24 +1,23 @@
 """A headless Chromium with one tab, driven by Selenium."""
 
 import json
-import shutil
 import subprocess
 
+from tests.harness import toolchains
 from tests.harness.programs import ROOT, need
 from tests.harness.timing import wait_until
 
 PICTURES = ROOT / ".build/pictures"  # of each view; docs/pictures has some
 WAIT_S = 60
 FLAGS = "headless no-sandbox disable-gpu no-proxy-server hide-scrollbars"
-AXE = "axe-core@4.14.1"
+AXE = "axe-core@4.14.2"
 
 
 def axe_source():
     folder = ROOT / ".build" / AXE
     script = folder / "node_modules/axe-core/axe.min.js"
     if not script.exists():
-        if not shutil.which("npm"):
-            need("npm")
+        toolchains.require("npm")
         subprocess.run(
             ["npm", "install", "--no-audit", "--ignore-scripts", "--prefix", folder, AXE],
             check=True,

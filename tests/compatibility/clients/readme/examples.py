@@ -145,7 +145,7 @@ LANGUAGES = [
         "js",
         "worker.mjs",
         NODE,
-        ["node_modules/.bin/node", "worker.mjs"],
+        ["node", "worker.mjs"],
         borrowed={"node_modules": clients.CACHE / "platformatic/node_modules"},
     ),
     Language(
