@@ -3,8 +3,16 @@
 #   cmake --preset dev && cmake --build --preset dev && ctest --preset dev
 #
 # `cmake --list-presets` shows the other builds.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.25...4.4) # a fresh Debian 12 has 3.25
 project(roster VERSION 0.2.0 LANGUAGES C)
+
+set(oldest_GNU 16)
+set(oldest_Clang 22)
+if(CMAKE_C_COMPILER_VERSION VERSION_LESS "${oldest_${CMAKE_C_COMPILER_ID}}")
+    message(FATAL_ERROR "Roster needs GCC 16 or clang 22, but ${CMAKE_C_COMPILER} has the version "
+        "${CMAKE_C_COMPILER_VERSION}. Delete ${PROJECT_BINARY_DIR}, where CMake keeps that choice. "
+        "If you call CMake yourself, name the compiler in the variable CC.")
+endif()
 
 option(ROSTER_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(ROSTER_SANITIZE_THREADS "Build with ThreadSanitizer" OFF)
@@ -14,7 +22,7 @@ option(ROSTER_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 set(ROSTER_RAFT_SOURCE "" CACHE PATH "Source of canonical/raft 0.15.0, instead of the system's libraft")
 set(ROSTER_YYJSON_SOURCE "" CACHE PATH "Source of yyjson 0.10.0, instead of the system's or a download")
 
-set(CMAKE_C_STANDARD 11)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -35,17 +43,12 @@ pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1>=0.2.5)
 #
 # No object may be marked as fit for a shadow stack (SHSTK on amd64, GCS on arm64). The coroutines
 # switch stacks with longjmp(), which a shadow stack would take for an attack.
-set(hardening_options -fstack-protector-strong)
+set(hardening_options -fstack-protector-strong -fstack-clash-protection)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
-    # From gcc 14 on, values of this option add up. "none" discards a distribution's "full".
+    # In gcc, values of this option add up. "none" discards a distribution's "full".
     list(APPEND hardening_options -fcf-protection=none -fcf-protection=branch)
 elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
     list(APPEND hardening_options -mbranch-protection=pac-ret+bti) # "standard" includes GCS
-endif()
-include(CheckCCompilerFlag)
-check_c_compiler_flag("-Werror -fstack-clash-protection" HAS_STACK_CLASH_PROTECTION)
-if(HAS_STACK_CLASH_PROTECTION) # not in clang before 18 on arm64
-    list(APPEND hardening_options -fstack-clash-protection)
 endif()
 include(raftlog/libraft.cmake)
 
@@ -74,10 +77,6 @@ if(ROSTER_SANITIZE)
         -O1 $<$<C_COMPILER_ID:GNU>:-Wno-format-truncation>
         -fsanitize=address,undefined -fno-sanitize-recover=all)
     target_link_options(roster_options INTERFACE -fsanitize=address,undefined)
-    # With vm.mmap_rnd_bits=32, as on Ubuntu, the kernel may load a position-independent program where
-    # the AddressSanitizer of gcc 12 and clang 14 keeps its heap. The program then crashes at its start.
-    target_link_options(roster_options INTERFACE
-        $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
 elseif(ROSTER_SANITIZE_THREADS)
     target_compile_options(roster_options INTERFACE -O1 -fsanitize=thread)
     target_link_options(roster_options INTERFACE -fsanitize=thread)

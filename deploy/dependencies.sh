@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2034
 # What a build needs on this system, for bash scripts that run in the root of the tree. Sets the
 # package lists build_tools and build_libraries, and raft_source, which is empty if a package is used.
+# Chooses the compiler, unless CC names one.
 if ! mkdir -p .build 2>/dev/null || [ ! -w .build ]; then
     echo "$PWD/.build is not writable: use your own clone." >&2
     exit 1
@@ -8,7 +9,16 @@ fi
 
 is_debian() { grep -qs "^$1\." /etc/debian_version; }
 
-build_tools=(gcc cmake ninja-build pkg-config)
+build_tools=(cmake ninja-build pkg-config)
+if [ -z "${CC-}" ]; then
+    gcc_version=$(gcc -dumpversion 2>/dev/null) || gcc_version=0
+    if [ "${gcc_version%%.*}" -ge 16 ]; then
+        export CC=gcc
+    else
+        export CC=clang-22 # Debian 12 and 13 have it, but no GCC 16
+        build_tools+=(clang-22)
+    fi
+fi
 build_libraries=(libc6-dev libuv1-dev liblz4-dev libssl-dev libpcre2-dev libjansson-dev libcjose-dev
     libcurl4-openssl-dev libyaml-dev libcsv-dev)
 if is_debian 12; then

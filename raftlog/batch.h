@@ -20,7 +20,6 @@
 #ifndef RAFTLOG_BATCH_H
 #define RAFTLOG_BATCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/buf.h"

@@ -6,7 +6,6 @@
 #ifndef RAFTLOG_CHANNEL_H
 #define RAFTLOG_CHANNEL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/buf.h"

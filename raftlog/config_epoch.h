@@ -11,7 +11,6 @@
 #ifndef RAFTLOG_CONFIG_EPOCH_H
 #define RAFTLOG_CONFIG_EPOCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

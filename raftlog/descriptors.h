@@ -3,8 +3,6 @@
 #ifndef RAFTLOG_DESCRIPTORS_H
 #define RAFTLOG_DESCRIPTORS_H
 
-#include <stdbool.h>
-
 struct raftlog;
 
 /* A shortage counts from this many checks in a row, since a burst of connections ends by itself. */

@@ -3,7 +3,6 @@
 #define RAFTLOG_LIBRAFT_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>
@@ -30,9 +29,9 @@ void raftlog_libraft_log_fallback(struct raftlog *log);
 
 /* G6 (fail-stop): logs that [what] has failed, with libraft's message [detail], and ends the
  * process. Any thread may call it. */
-_Noreturn void raftlog_libraft_fail(const struct raftlog *log,
-                                    const char *what,
-                                    const char *detail);
+[[noreturn]] void raftlog_libraft_fail(const struct raftlog *log,
+                                       const char *what,
+                                       const char *detail);
 
 /* Closes libraft that raftlog_libraft_open() has set up. [closed] is called once with [log], in a
  * later loop iteration, when libraft will not touch [log] again. */

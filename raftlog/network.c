@@ -9,9 +9,9 @@
 #include "raftlog/raftlog_state.h"
 #include "rpc/base/ensure.h"
 
-_Static_assert((int)GUARD_CHUNK_ENTRIES_MAX == (int)PEER_MESSAGE_ENTRIES_MAX &&
-                   (int)GUARD_CHUNK_BYTES_MAX == (int)PEER_MESSAGE_ENTRIES_BYTES_MAX,
-               "the longest AppendEntries that the guard sends must pass the receiver's checks");
+static_assert((int)GUARD_CHUNK_ENTRIES_MAX == (int)PEER_MESSAGE_ENTRIES_MAX &&
+                  (int)GUARD_CHUNK_BYTES_MAX == (int)PEER_MESSAGE_ENTRIES_BYTES_MAX,
+              "the longest AppendEntries that the guard sends must pass the receiver's checks");
 
 /* [peer] may be NULL. */
 static bool is_dialed(const struct raftlog *log, const struct peer *peer)

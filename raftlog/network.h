@@ -3,7 +3,6 @@
 #ifndef RAFTLOG_NETWORK_H
 #define RAFTLOG_NETWORK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -18,7 +18,7 @@ void report_log(const struct report *report, enum raftlog_level level, const cha
     __attribute__((format(printf, 3, 4)));
 
 /* What happened, where, and what to do. Exits the process. */
-_Noreturn void report_fatal(const struct report *report, const char *format, ...)
+[[noreturn]] void report_fatal(const struct report *report, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* The rate limit for log lines that a remote host or a broken disk can trigger: one per

@@ -3,7 +3,6 @@
 #ifndef RAFTLOG_SECURITY_H
 #define RAFTLOG_SECURITY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef RAFTLOG_WALL_CLOCK_H
 #define RAFTLOG_WALL_CLOCK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef SERVER_DESCRIPTORS_H
 #define SERVER_DESCRIPTORS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef JEPSEN_DISK_FAULTS_H
 #define JEPSEN_DISK_FAULTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum fault_operation {

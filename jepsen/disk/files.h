@@ -3,7 +3,6 @@
 #ifndef JEPSEN_DISK_FILES_H
 #define JEPSEN_DISK_FILES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

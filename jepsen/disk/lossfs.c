@@ -459,7 +459,7 @@ static int on_utimens(const char *path, const struct timespec times[2], struct f
 
 /* Start */
 
-_Noreturn static void *take_commands(void *ctx)
+[[noreturn]] static void *take_commands(void *ctx)
 {
     for (;;) {
         control_serve(control, disk_respond, ctx);

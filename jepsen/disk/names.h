@@ -7,7 +7,6 @@
 #ifndef JEPSEN_DISK_NAMES_H
 #define JEPSEN_DISK_NAMES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -3,7 +3,6 @@
 #ifndef JEPSEN_DISK_PAGES_H
 #define JEPSEN_DISK_PAGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
  * ignore-term it ignores SIGTERM. */
 #include <fcntl.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

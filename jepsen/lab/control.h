@@ -4,7 +4,6 @@
 #ifndef JEPSEN_LAB_CONTROL_H
 #define JEPSEN_LAB_CONTROL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/buf.h"

@@ -2,7 +2,6 @@
 #ifndef JEPSEN_LAB_RNG_H
 #define JEPSEN_LAB_RNG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 static inline uint64_t rng_next(uint64_t *state)

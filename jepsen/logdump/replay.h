@@ -2,7 +2,6 @@
 #ifndef JEPSEN_LOGDUMP_REPLAY_H
 #define JEPSEN_LOGDUMP_REPLAY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef JEPSEN_LOGDUMP_STATE_ROWS_H
 #define JEPSEN_LOGDUMP_STATE_ROWS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/buf.h"

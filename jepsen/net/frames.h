@@ -3,7 +3,6 @@
 #ifndef JEPSEN_NET_FRAMES_H
 #define JEPSEN_NET_FRAMES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #ifndef JEPSEN_NET_LINK_H
 #define JEPSEN_NET_LINK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,8 +12,6 @@
 #ifndef RAFTLOG_DISK_BLOCKING_WRITE_H
 #define RAFTLOG_DISK_BLOCKING_WRITE_H
 
-#include <stdbool.h>
-
 /* Whether libraft has found that O_DIRECT does not work in its directory. Thread-safe. */
 bool blocking_write_lacks_direct_io(void);
 

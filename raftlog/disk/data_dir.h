@@ -12,7 +12,6 @@
 #ifndef RAFTLOG_DATA_DIR_H
 #define RAFTLOG_DATA_DIR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #define RAFTLOG_DISK_ERROR_H
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -9,7 +9,6 @@
 #ifndef RAFTLOG_DISK_HARD_STATE_H
 #define RAFTLOG_DISK_HARD_STATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raftlog/disk/raft_dir.h"

@@ -9,7 +9,7 @@
 /* The numbers of the sector file. Each of the last ones holds eight characters of the release. */
 enum { INDEX_AT, HASH_AT, RELEASE_AT, NUMBERS = RELEASE_AT + RAFTLOG_RELEASE_LEN_MAX / 8 };
 
-_Static_assert((int)NUMBERS <= (int)SECTOR_FILE_NUMBERS_MAX, "a sector file can hold them");
+static_assert((int)NUMBERS <= (int)SECTOR_FILE_NUMBERS_MAX, "a sector file can hold them");
 
 static const char name[] = "state_hash";
 static const struct sector_file closed_file = {.fd = -1,

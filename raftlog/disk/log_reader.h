@@ -3,7 +3,6 @@
 #ifndef RAFTLOG_LOG_READER_H
 #define RAFTLOG_LOG_READER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef RAFTLOG_LOG_SEARCH_H
 #define RAFTLOG_LOG_SEARCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

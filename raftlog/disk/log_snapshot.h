@@ -18,7 +18,6 @@
 #ifndef RAFTLOG_LOG_SNAPSHOT_H
 #define RAFTLOG_LOG_SNAPSHOT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/buf.h"

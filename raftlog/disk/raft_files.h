@@ -11,7 +11,6 @@
 #ifndef RAFTLOG_RAFT_FILES_H
 #define RAFTLOG_RAFT_FILES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -17,7 +17,6 @@
 #ifndef RAFTLOG_RAFT_SEGMENT_H
 #define RAFTLOG_RAFT_SEGMENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #ifndef RAFTLOG_DISK_SECTOR_FILE_H
 #define RAFTLOG_DISK_SECTOR_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,14 +7,14 @@
 /* The guard reads libraft's structures. They are those of 0.15.0 on 64-bit machines; with any other
  * layout the build must fail rather than the log. */
 #define AT(type, member, offset) \
-    _Static_assert(offsetof(type, member) == (offset), #type "." #member " is not where it was")
-_Static_assert(sizeof(struct raft) == 656, "struct raft is not that of libraft 0.15.0");
-_Static_assert(sizeof(struct raft_io) == 408, "struct raft_io is not that of libraft 0.15.0");
-_Static_assert(sizeof(struct raft_log) == 72, "struct raft_log is not that of libraft 0.15.0");
-_Static_assert(sizeof(struct raft_message) == 88, "struct raft_message is not that of 0.15.0");
-_Static_assert(sizeof(struct raft_entry) == 40, "struct raft_entry is not that of 0.15.0");
-_Static_assert(sizeof(struct raft_fsm) == 56, "struct raft_fsm is not that of 0.15.0");
-_Static_assert(sizeof(struct raft_progress) == 56, "struct raft_progress is not that of 0.15.0");
+    static_assert(offsetof(type, member) == (offset), #type "." #member " is not where it was")
+static_assert(sizeof(struct raft) == 656, "struct raft is not that of libraft 0.15.0");
+static_assert(sizeof(struct raft_io) == 408, "struct raft_io is not that of libraft 0.15.0");
+static_assert(sizeof(struct raft_log) == 72, "struct raft_log is not that of libraft 0.15.0");
+static_assert(sizeof(struct raft_message) == 88, "struct raft_message is not that of 0.15.0");
+static_assert(sizeof(struct raft_entry) == 40, "struct raft_entry is not that of 0.15.0");
+static_assert(sizeof(struct raft_fsm) == 56, "struct raft_fsm is not that of 0.15.0");
+static_assert(sizeof(struct raft_progress) == 56, "struct raft_progress is not that of 0.15.0");
 AT(struct raft, data, 0);
 AT(struct raft, io, 16);
 AT(struct raft, id, 32);

@@ -10,7 +10,6 @@
 #define RAFTLOG_GUARD_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 

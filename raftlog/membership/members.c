@@ -3,8 +3,8 @@
 #include "raftlog/membership/voters.h"
 #include "raftlog/raftlog_state.h"
 
-_Static_assert((int)RAFTLOG_NODES_MAX == 2 * CONFIG_EPOCH_NODES_MAX + 1,
-               "members, learners and this node");
+static_assert((int)RAFTLOG_NODES_MAX == 2 * CONFIG_EPOCH_NODES_MAX + 1,
+              "members, learners and this node");
 
 struct peer *raftlog_members_find(const struct raftlog *log, uint64_t id)
 {

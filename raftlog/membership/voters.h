@@ -3,7 +3,6 @@
 #ifndef RAFTLOG_MEMBERSHIP_VOTERS_H
 #define RAFTLOG_MEMBERSHIP_VOTERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "raftlog/config_epoch.h"

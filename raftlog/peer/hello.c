@@ -16,7 +16,7 @@ enum { OFFER_MODE = 3, OFFER_CERTIFICATE = 4 };                      /* the bits
 enum { VERSION_AT = 4, PURPOSE_AT = 6, OFFER_AT = 7, NONCE_AT = 8 }; /* in an opening */
 enum { LENGTH_LEN = 4, STATUS_LEN = 1 }; /* what a message begins with */
 
-_Static_assert((int)HELLO_PROOF_LEN == (int)RAFTLOG_KEY_LEN, "both are an HMAC-SHA256");
+static_assert((int)HELLO_PROOF_LEN == (int)RAFTLOG_KEY_LEN, "both are an HMAC-SHA256");
 
 static const struct {
     const char *text;

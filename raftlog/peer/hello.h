@@ -29,7 +29,6 @@
 #ifndef RAFTLOG_HELLO_H
 #define RAFTLOG_HELLO_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raftlog/config_epoch.h"

@@ -26,7 +26,7 @@ static const char *const error_texts[] = {
     "ok",        "bad-type",          "bad-length",   "bad-number",     "bad-sender",
     "bad-entry", "bad-configuration", "bad-snapshot", "bad-tls-record",
 };
-_Static_assert(sizeof error_texts / sizeof *error_texts == PEER_MESSAGE_ERRORS, "one text each");
+static_assert(sizeof error_texts / sizeof *error_texts == PEER_MESSAGE_ERRORS, "one text each");
 
 const char *peer_message_error_text(enum peer_message_error error)
 {

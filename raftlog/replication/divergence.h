@@ -6,7 +6,6 @@
 #ifndef RAFTLOG_REPLICATION_DIVERGENCE_H
 #define RAFTLOG_REPLICATION_DIVERGENCE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

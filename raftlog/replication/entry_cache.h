@@ -8,7 +8,6 @@
 #define RAFTLOG_REPLICATION_ENTRY_CACHE_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/buf.h"

@@ -10,7 +10,6 @@
 #define RAFTLOG_REPLICATION_LEADER_TRANSFER_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct raftlog;

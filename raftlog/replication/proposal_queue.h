@@ -3,7 +3,6 @@
 #ifndef RAFTLOG_REPLICATION_PROPOSAL_QUEUE_H
 #define RAFTLOG_REPLICATION_PROPOSAL_QUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,7 +10,6 @@
 #ifndef RAFTLOG_REPLICATION_REPLAY_CHECK_H
 #define RAFTLOG_REPLICATION_REPLAY_CHECK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

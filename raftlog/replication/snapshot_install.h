@@ -6,7 +6,6 @@
 #define RAFTLOG_REPLICATION_SNAPSHOT_INSTALL_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <uv.h>
 
 #include "rpc/base/span.h"

@@ -8,7 +8,6 @@
 #define RAFTLOG_STARTUP_PRELOAD_H
 
 #include <raft.h>
-#include <stdbool.h>
 
 #include "rpc/base/buf.h"
 

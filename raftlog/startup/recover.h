@@ -3,7 +3,6 @@
 #ifndef RAFTLOG_STARTUP_RECOVER_H
 #define RAFTLOG_STARTUP_RECOVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct raftlog;

@@ -2,7 +2,6 @@
 #ifndef RAFTLOG_STARTUP_START_H
 #define RAFTLOG_STARTUP_START_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct raftlog;

@@ -18,7 +18,7 @@ struct arena_block {
     struct arena_block *next;
     size_t used;
     size_t size; /* length of bytes */
-    _Alignas(ALIGNMENT) uint8_t bytes[];
+    alignas(ALIGNMENT) uint8_t bytes[];
 };
 
 void arena_init(struct arena *arena, size_t limit)

@@ -1,5 +1,7 @@
 #include "rpc/base/decimal.h"
 
+#include <stdckdint.h>
+
 static bool is_digit(uint8_t byte)
 {
     return byte >= '0' && byte <= '9';
@@ -10,10 +12,10 @@ int64_t decimal_take(struct span *text)
     int64_t value = 0;
     size_t len = 0;
     for (; len < text->len && is_digit(text->data[len]); len++) {
-        if (__builtin_mul_overflow(value, 10, &value)) {
+        if (ckd_mul(&value, value, 10)) {
             return -1;
         }
-        if (__builtin_add_overflow(value, text->data[len] - '0', &value)) {
+        if (ckd_add(&value, value, text->data[len] - '0')) {
             return -1;
         }
     }

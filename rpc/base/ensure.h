@@ -12,7 +12,10 @@
     } while (0)
 
 /* Calls the hook, if there is one, and aborts. */
-_Noreturn void ensure_failed(const char *condition, const char *file, int line, const char *func);
+[[noreturn]] void ensure_failed(const char *condition,
+                                const char *file,
+                                int line,
+                                const char *func);
 
 /* The daemon sets a hook that writes the message to the log. The hook must not go on with the code
  * that failed. */

@@ -3,7 +3,6 @@
 #ifndef RPC_BASE_READER_H
 #define RPC_BASE_READER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

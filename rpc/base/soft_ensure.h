@@ -11,7 +11,6 @@
 #ifndef RPC_BASE_SOFT_ENSURE_H
 #define RPC_BASE_SOFT_ENSURE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define soft_ensure(condition) \

@@ -4,7 +4,6 @@
 #ifndef RPC_BASE_SPAN_H
 #define RPC_BASE_SPAN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

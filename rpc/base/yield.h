@@ -9,7 +9,6 @@
 #ifndef RPC_BASE_YIELD_H
 #define RPC_BASE_YIELD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -18,7 +18,6 @@
 #ifndef RPC_KAFKA_SCHEMA_H
 #define RPC_KAFKA_SCHEMA_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef RPC_KAFKA_UUID_H
 #define RPC_KAFKA_UUID_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

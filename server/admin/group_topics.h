@@ -4,7 +4,6 @@
 #ifndef SERVER_ADMIN_GROUP_TOPICS_H
 #define SERVER_ADMIN_GROUP_TOPICS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct exchange;

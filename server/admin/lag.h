@@ -2,7 +2,6 @@
 #ifndef SERVER_ADMIN_LAG_H
 #define SERVER_ADMIN_LAG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/admin/health/inputs.h"

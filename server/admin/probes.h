@@ -2,8 +2,6 @@
 #ifndef SERVER_ADMIN_PROBES_H
 #define SERVER_ADMIN_PROBES_H
 
-#include <stdbool.h>
-
 struct server;
 
 enum { PROBES_TEXT_BYTES = 400 };

@@ -16,7 +16,6 @@
 #ifndef SERVER_AUTH_LOGIN_H
 #define SERVER_AUTH_LOGIN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

@@ -5,7 +5,6 @@
 #ifndef SERVER_AUTH_READ_WAIT_H
 #define SERVER_AUTH_READ_WAIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 

@@ -2,7 +2,6 @@
 #ifndef SERVER_BACKUP_BACKUP_STATUS_H
 #define SERVER_BACKUP_BACKUP_STATUS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct backup_status {

@@ -9,7 +9,6 @@
 #ifndef SERVER_CONFIG_CLUSTER_ID_H
 #define SERVER_CONFIG_CLUSTER_ID_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -7,7 +7,6 @@
 #ifndef SERVER_CONFIG_CONFIG_LISTENER_H
 #define SERVER_CONFIG_CONFIG_LISTENER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,8 +2,6 @@
 #ifndef SERVER_CONFIG_RELOAD_H
 #define SERVER_CONFIG_RELOAD_H
 
-#include <stdbool.h>
-
 #include "server/config/config.h"
 
 /* Whether a new value of this key takes effect without a restart. */

@@ -6,7 +6,6 @@
 #ifndef SERVER_ENDPOINT_H
 #define SERVER_ENDPOINT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

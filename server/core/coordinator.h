@@ -33,7 +33,6 @@
 #ifndef SERVER_CORE_COORDINATOR_H
 #define SERVER_CORE_COORDINATOR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/buf.h"

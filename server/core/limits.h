@@ -7,7 +7,6 @@
 #ifndef SERVER_CORE_LIMITS_H
 #define SERVER_CORE_LIMITS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #define SERVER_CTL_CTL_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct client;

@@ -7,7 +7,6 @@
 #ifndef SERVER_COMPUTE_H
 #define SERVER_COMPUTE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <uv.h>
 

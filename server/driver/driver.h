@@ -9,7 +9,6 @@
 #ifndef SERVER_DRIVER_H
 #define SERVER_DRIVER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

@@ -12,7 +12,6 @@
 #ifndef SERVER_PATTERN_H
 #define SERVER_PATTERN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,7 +1,6 @@
 #include "server/driver/pattern_syntax.h"
 
 #include <ctype.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/minmax.h"

@@ -10,7 +10,6 @@
 #ifndef SERVER_HTTP_EXCHANGE_H
 #define SERVER_HTTP_EXCHANGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 

@@ -6,7 +6,6 @@
 #ifndef SERVER_HTTP_INFLIGHT_H
 #define SERVER_HTTP_INFLIGHT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct exchange;

@@ -2,8 +2,6 @@
 #ifndef SERVER_HTTP_PERCENT_H
 #define SERVER_HTTP_PERCENT_H
 
-#include <stdbool.h>
-
 #include "rpc/base/arena.h"
 #include "rpc/base/span.h"
 

@@ -10,7 +10,6 @@
 #ifndef SERVER_HTTP_PORT_H
 #define SERVER_HTTP_PORT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/queue.h>

@@ -2,7 +2,6 @@
 #ifndef SERVER_HTTP_QUERY_H
 #define SERVER_HTTP_QUERY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/arena.h"

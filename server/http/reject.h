@@ -2,7 +2,6 @@
 #ifndef SERVER_HTTP_REJECT_H
 #define SERVER_HTTP_REJECT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

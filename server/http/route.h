@@ -2,8 +2,6 @@
 #ifndef SERVER_HTTP_ROUTE_H
 #define SERVER_HTTP_ROUTE_H
 
-#include <stdbool.h>
-
 #include "rpc/base/arena.h"
 #include "rpc/base/span.h"
 #include "server/core/state/security/acl.h"

@@ -2,8 +2,6 @@
 #ifndef SERVER_HTTP_SEARCH_H
 #define SERVER_HTTP_SEARCH_H
 
-#include <stdbool.h>
-
 #include "rpc/base/arena.h"
 #include "rpc/base/span.h"
 

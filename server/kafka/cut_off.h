@@ -9,7 +9,6 @@
 #ifndef SERVER_KAFKA_CUT_OFF_H
 #define SERVER_KAFKA_CUT_OFF_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/driver/driver.h"

@@ -3,7 +3,6 @@
 #ifndef SERVER_KAFKA_LOCAL_HANDLER_H
 #define SERVER_KAFKA_LOCAL_HANDLER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/arena.h"

@@ -1,7 +1,6 @@
 #include "server/net/addresses.h"
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"

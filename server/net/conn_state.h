@@ -16,7 +16,6 @@
 #ifndef SERVER_CONN_STATE_H
 #define SERVER_CONN_STATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/queue.h>

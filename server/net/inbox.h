@@ -6,7 +6,6 @@
 #ifndef SERVER_INBOX_H
 #define SERVER_INBOX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "rpc/base/buf.h"

@@ -8,7 +8,6 @@
 #ifndef SERVER_NET_LISTENER_H
 #define SERVER_NET_LISTENER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <uv.h>
 

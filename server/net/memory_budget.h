@@ -8,7 +8,6 @@
 #ifndef SERVER_NET_MEMORY_BUDGET_H
 #define SERVER_NET_MEMORY_BUDGET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "rpc/base/ensure.h"

@@ -6,7 +6,6 @@
 #ifndef SERVER_OUTBOX_H
 #define SERVER_OUTBOX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <uv.h>
 

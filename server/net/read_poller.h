@@ -7,7 +7,6 @@
 #ifndef SERVER_NET_READ_POLLER_H
 #define SERVER_NET_READ_POLLER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

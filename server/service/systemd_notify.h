@@ -5,7 +5,6 @@
 #ifndef SERVER_SERVICE_SYSTEMD_NOTIFY_H
 #define SERVER_SERVICE_SYSTEMD_NOTIFY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 #include <sys/un.h>

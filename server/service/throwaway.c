@@ -54,7 +54,7 @@ static int remove_entry(const char *path, const struct stat *status, int kind, s
 }
 
 /* Nothing is written to the pipe, so the read returns when the node closes its end, or dies. */
-static _Noreturn void run_cleaner(int pipe_fd, const char *dir)
+[[noreturn]] static void run_cleaner(int pipe_fd, const char *dir)
 {
     enum { OPEN_DIRS_MAX = 8 };
     char nothing;

@@ -1,6 +1,5 @@
 #include "server/system/aws_environment.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

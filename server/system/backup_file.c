@@ -100,7 +100,7 @@ static const char *judge(struct backup_scan *scan, struct backup_file *file, siz
     if (scan->len < strlen(FIRST_LINE) + sizeof sum || !may_have_magic(scan)) {
         return "is not a Roster backup; if it is compressed, unpack it first";
     }
-    _Static_assert(BACKUP_FILE_BYTES_MAX >> 20 == 2046, "the text below says so");
+    static_assert(BACKUP_FILE_BYTES_MAX >> 20 == 2046, "the text below says so");
     if (scan->len > BACKUP_FILE_BYTES_MAX) {
         return "exceeds the limit of 2046 MiB, so it is not a Roster backup";
     }

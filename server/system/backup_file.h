@@ -8,7 +8,6 @@
 #define SERVER_SYSTEM_BACKUP_FILE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "rpc/base/buf.h"
 #include "rpc/base/span.h"

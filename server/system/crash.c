@@ -35,7 +35,7 @@ enum { FATAL_SIGNALS_COUNT = sizeof fatal_signals / sizeof fatal_signals[0] };
 
 /* A fault is handled on the thread that has caused it. So a crash of one thread is never blamed on
  * the entry that another one is applying. */
-static _Thread_local volatile uint64_t current_entry;
+static thread_local volatile uint64_t current_entry;
 
 void crash_set_entry(uint64_t raft_index)
 {

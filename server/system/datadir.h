@@ -11,7 +11,6 @@
 #ifndef SERVER_DATADIR_H
 #define SERVER_DATADIR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

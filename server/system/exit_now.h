@@ -7,6 +7,6 @@
  * A thread that waits for a stalled disk cannot be killed, and keeps the process's descriptors
  * open. The ports would accept connections and never respond, so clients would wait for their
  * timeouts. Files stay open: the data directory must remain locked until that write has ended. */
-_Noreturn void exit_now(int status);
+[[noreturn]] void exit_now(int status);
 
 #endif

@@ -8,7 +8,6 @@
 #define SERVER_SYSTEM_HTTP_PARSER_H
 
 #include <llhttp.h>
-#include <stdbool.h>
 
 #include "rpc/base/span.h"
 

@@ -1,7 +1,6 @@
 #include "server/system/ip_text.h"
 
 #include <arpa/inet.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"

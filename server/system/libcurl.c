@@ -1,7 +1,6 @@
 #include "server/system/libcurl.h"
 
 #include <dlfcn.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"

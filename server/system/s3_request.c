@@ -131,7 +131,7 @@ static size_t on_body(char *bytes, size_t size, size_t count, void *ctx)
 
 static void set_options(struct transfer *transfer, int64_t timeout_ms, char error[S3_ERROR_BYTES])
 {
-    _Static_assert(S3_ERROR_BYTES >= CURL_ERROR_SIZE, "libcurl writes its errors there");
+    static_assert(S3_ERROR_BYTES >= CURL_ERROR_SIZE, "libcurl writes its errors there");
     CURL *easy = transfer->easy;
     char *url = aws_environment_url(&transfer->aws, transfer->request->path);
     libcurl.setopt(easy, CURLOPT_URL, url);

@@ -6,8 +6,6 @@
 #ifndef SERVER_SYSTEM_WORKER_ID_H
 #define SERVER_SYSTEM_WORKER_ID_H
 
-#include <stdbool.h>
-
 #include "rpc/base/span.h"
 
 #define WORKER_SECRET_FORM "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"

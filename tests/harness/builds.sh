@@ -5,8 +5,9 @@
 dev=$PWD/.build/dev
 shipped=$PWD/.build/shipped
 
+[ "$CC" != clang-22 ] || build_tools+=(libclang-rt-22-dev) # its sanitizers
 deploy/need "${build_tools[@]}" "${build_libraries[@]}" libcriterion-dev curl procps iproute2 strace \
-    git libfaketime tzdata python3 python3-{pytest,pytest-xdist,jsonschema,prometheus-client} \
+    gcc git libfaketime tzdata python3 python3-{pytest,pytest-xdist,jsonschema,prometheus-client} \
     python3-{gevent,hypothesis,kafka,confluent-kafka,pyflakes}
 
 # CI compiles the server several times. With the cache, a machine compiles only what has changed
@@ -23,7 +24,7 @@ configure() { # PRESET OPTION...
 }
 
 configure_shipped() {
-    deploy/need clang libclang-rt-dev
+    deploy/need clang-22 libclang-rt-22-dev
     configure shipped
 }
 

@@ -21,7 +21,7 @@ COPIED = (
     "tests/harness/summary.py",
 )
 PROJECT = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.25...4.4)
 project(small NONE)
 enable_testing()
 add_custom_target(rosterd test ! -e ${PROJECT_SOURCE_DIR}/broken)

@@ -1,6 +1,5 @@
 #include "tests/mutation/lazy_disk.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

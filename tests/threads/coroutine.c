@@ -19,7 +19,7 @@ struct fibers {
 };
 
 /* makecontext() cannot pass a pointer. */
-static _Thread_local struct coroutine *resumed;
+static thread_local struct coroutine *resumed;
 
 static struct fibers *fibers_of(const struct coroutine *coroutine)
 {

@@ -1,6 +1,5 @@
 #include "server/admin/health/backlog.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "rpc/base/minmax.h"

@@ -8,7 +8,7 @@
 
 enum { SHARDS_PER_STEP = 16 };
 
-_Static_assert(FINDING_CODES <= 64, "a set of findings has one bit for each code");
+static_assert(FINDING_CODES <= 64, "a set of findings has one bit for each code");
 
 static uint64_t bit_of(enum finding_code code)
 {

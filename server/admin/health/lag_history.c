@@ -1,6 +1,5 @@
 #include "server/admin/health/lag_history.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -2,7 +2,6 @@
 #ifndef SERVER_ADMIN_METRICS_LIMIT_HITS_H
 #define SERVER_ADMIN_METRICS_LIMIT_HITS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

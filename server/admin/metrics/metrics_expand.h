@@ -55,7 +55,7 @@
 #define COUNTERS(list, values, prefix, status_prefix)           \
     {                                                           \
         const char *const prefixes[] = {prefix, status_prefix}; \
-        const __typeof__(values) *counters = &(values);         \
+        const typeof(values) *counters = &(values);             \
         (void)prefixes;                                         \
         (void)counters;                                         \
         list(ONE_COUNTER, ONE_LIMIT)                            \

@@ -14,7 +14,6 @@
 #ifndef SERVER_ADMIN_NODES_ADDRESS_CONFLICT_H
 #define SERVER_ADMIN_NODES_ADDRESS_CONFLICT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/config/endpoint.h"

@@ -31,10 +31,10 @@ static struct group_policy_request *request_new(struct exchange *exchange,
 
 enum { FINDINGS_BYTES = POLICY_TEXT_BYTES };
 #define FINDING(id_, code_, ...) "," code_
-_Static_assert(FINDINGS_BYTES >= sizeof
+static_assert(FINDINGS_BYTES >= sizeof
 #include "server/admin/health/findings.def"
-               ,
-               "a rule's text holds all codes");
+              ,
+              "a rule's text holds all codes");
 #undef FINDING
 
 /* Without these two, a group that was not checked would be healthy. */

@@ -14,7 +14,7 @@ bool acl_change_rejects(struct coordinator *c, struct request *req, int32_t item
     return change_set_rejects_count(c, req, items);
 }
 
-_Static_assert(LIMIT_CHANGES == 1000 && LIMIT_ACLS == 20000, "the texts below say so");
+static_assert(LIMIT_CHANGES == 1000 && LIMIT_ACLS == 20000, "the texts below say so");
 
 struct span acl_change_text(int16_t error)
 {

@@ -93,7 +93,7 @@ static struct change_event describe(struct effects *effects,
     };
 }
 
-_Static_assert(LIMIT_QUOTAS == 10000 && LIMIT_CHANGES == 1000, "the texts below say so");
+static_assert(LIMIT_QUOTAS == 10000 && LIMIT_CHANGES == 1000, "the texts below say so");
 
 static const char *text_of(int16_t error)
 {

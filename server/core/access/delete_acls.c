@@ -55,7 +55,7 @@ static const char *run_filter(const struct acls *acls,
     return NULL;
 }
 
-_Static_assert(LIMIT_CHANGES == 1000, "the text above says so");
+static_assert(LIMIT_CHANGES == 1000, "the text above says so");
 
 void delete_acls_handle(struct coordinator *c, struct request *req)
 {

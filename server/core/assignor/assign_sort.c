@@ -1,6 +1,5 @@
 #include "server/core/assignor/assign_sort.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 /* A counting sort on the two most significant digits leaves random keys nearly sorted, and an

@@ -31,7 +31,6 @@
 #ifndef SERVER_CORE_ASSIGNOR_ASSIGNOR_H
 #define SERVER_CORE_ASSIGNOR_ASSIGNOR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/arena.h"

@@ -3,7 +3,6 @@
 #ifndef SERVER_CORE_RAISE_LEVEL_H
 #define SERVER_CORE_RAISE_LEVEL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

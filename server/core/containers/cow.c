@@ -85,10 +85,7 @@ void cow_sweep(struct cow *cow, size_t max)
 }
 
 /* Static blobs for the protocol types and assignor names that nearly every group has. */
-#define COMMON(text)             \
-    {                            \
-        0, sizeof text - 1, text \
-    }
+#define COMMON(text) {0, sizeof text - 1, text}
 static const struct {
     uint32_t cow_epoch;
     uint32_t len;

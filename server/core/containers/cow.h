@@ -8,7 +8,6 @@
 #ifndef SERVER_CORE_CONTAINERS_COW_H
 #define SERVER_CORE_CONTAINERS_COW_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #ifndef SERVER_CORE_CONTAINERS_DEADLINE_H
 #define SERVER_CORE_CONTAINERS_DEADLINE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -27,7 +26,7 @@ struct deadline {
 
 /* The struct of [type] whose [field] is at [pointer]. */
 #define container_of(pointer, type, field) \
-    ((type *)(void *)((char *)(pointer)-offsetof(type, field)))
+    ((type *)(void *)((char *)(pointer) - offsetof(type, field)))
 
 struct deadlines {
     struct deadline_entry *heap;

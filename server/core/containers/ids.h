@@ -2,7 +2,6 @@
 #ifndef SERVER_CORE_CONTAINERS_IDS_H
 #define SERVER_CORE_CONTAINERS_IDS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Sorts and deduplicates [ids] in place. Returns the new count. */

@@ -1,6 +1,5 @@
 #include "server/core/containers/names.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "server/core/containers/sort.h"

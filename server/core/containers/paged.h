@@ -18,7 +18,7 @@ struct paged_kind {
 struct paged_page {
     uint32_t cow_epoch;
     uint32_t count;
-    _Alignas(uint64_t) uint8_t items[];
+    alignas(uint64_t) uint8_t items[];
 };
 
 /* Zero-initialize it. Page 0 is stored separately, so that a short array is one allocation. */

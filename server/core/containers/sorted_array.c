@@ -1,6 +1,5 @@
 #include "server/core/containers/sorted_array.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"

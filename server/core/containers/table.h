@@ -5,7 +5,6 @@
 #ifndef SERVER_CORE_CONTAINERS_TABLE_H
 #define SERVER_CORE_CONTAINERS_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

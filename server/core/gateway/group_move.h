@@ -6,8 +6,6 @@
 #ifndef SERVER_CORE_GATEWAY_GROUP_MOVE_H
 #define SERVER_CORE_GATEWAY_GROUP_MOVE_H
 
-#include <stdbool.h>
-
 #include "rpc/base/span.h"
 #include "server/core/state/group/group_start.h"
 

@@ -3,7 +3,6 @@
 #ifndef SERVER_CORE_EXPIRY_H
 #define SERVER_CORE_EXPIRY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct coordinator;

@@ -6,7 +6,6 @@
 #ifndef SERVER_CORE_REQUEST_AUDIT_EVENT_H
 #define SERVER_CORE_REQUEST_AUDIT_EVENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

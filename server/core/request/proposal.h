@@ -6,7 +6,6 @@
 #ifndef SERVER_CORE_REQUEST_PROPOSAL_H
 #define SERVER_CORE_REQUEST_PROPOSAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 

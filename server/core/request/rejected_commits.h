@@ -5,8 +5,6 @@
 #ifndef SERVER_CORE_REQUEST_REJECTED_COMMITS_H
 #define SERVER_CORE_REQUEST_REJECTED_COMMITS_H
 
-#include <stdbool.h>
-
 #include "rpc/base/span.h"
 #include "server/core/containers/sorted_array.h"
 

@@ -9,8 +9,6 @@
 #ifndef SERVER_CORE_STATE_GROUP_ROUTES_H
 #define SERVER_CORE_STATE_GROUP_ROUTES_H
 
-#include <stdbool.h>
-
 #include "rpc/base/span.h"
 #include "server/core/containers/sorted_array.h"
 #include "server/core/containers/table.h"

@@ -8,7 +8,6 @@
 #ifndef SERVER_CORE_STATE_KAFKA_CLUSTER_H
 #define SERVER_CORE_STATE_KAFKA_CLUSTER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

@@ -4,7 +4,6 @@
 #ifndef SERVER_CORE_STATE_NODE_H
 #define SERVER_CORE_STATE_NODE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/buf.h"

@@ -9,7 +9,6 @@
 #ifndef SERVER_CORE_STATE_RESTORE_FENCE_H
 #define SERVER_CORE_STATE_RESTORE_FENCE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

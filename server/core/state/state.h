@@ -7,7 +7,6 @@
 #ifndef SERVER_CORE_STATE_STATE_H
 #define SERVER_CORE_STATE_STATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,12 +5,12 @@
 #include "server/core/state/group/group_seek.h"
 #include "server/core/state/topic/lineage.h"
 
-_Static_assert(STATE_SIZE_PARTITION >= sizeof(struct shard) + sizeof(int64_t),
-               "a partition has a shard and its highest offset");
+static_assert(STATE_SIZE_PARTITION >= sizeof(struct shard) + sizeof(int64_t),
+              "a partition has a shard and its highest offset");
 
-_Static_assert(sizeof(struct record_member_protocol) == STATE_SIZE_PROTOCOL &&
-                   sizeof(struct span) == STATE_SIZE_NAME,
-               "member.bytes includes the size of a member's protocols and topics");
+static_assert(sizeof(struct record_member_protocol) == STATE_SIZE_PROTOCOL &&
+                  sizeof(struct span) == STATE_SIZE_NAME,
+              "member.bytes includes the size of a member's protocols and topics");
 
 int64_t state_size_of_target(const struct consumer_target *target)
 {

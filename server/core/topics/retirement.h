@@ -2,8 +2,6 @@
 #ifndef SERVER_CORE_RETIREMENT_H
 #define SERVER_CORE_RETIREMENT_H
 
-#include <stdbool.h>
-
 struct coordinator;
 
 void retirement_init(struct coordinator *c);

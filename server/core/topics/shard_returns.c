@@ -1,6 +1,5 @@
 #include "server/core/topics/shard_returns.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 #include "rpc/base/memory.h"

@@ -17,9 +17,9 @@
 #include "server/core/topics/sync_plan.h"
 #include "server/core/topics/topics.h"
 
-_Static_assert((1 + SHARD_PARENTS) * LIMIT_SHARD_NAME_BYTES * LIMIT_SYNC_BATCH <=
-                   LIMIT_SHARD_NAMES_BYTES,
-               "a batch fits into a log entry");
+static_assert((1 + SHARD_PARENTS) * LIMIT_SHARD_NAME_BYTES * LIMIT_SYNC_BATCH <=
+                  LIMIT_SHARD_NAMES_BYTES,
+              "a batch fits into a log entry");
 
 /* The progress of a request, in its arena. */
 struct shard_sync {

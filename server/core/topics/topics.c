@@ -157,7 +157,7 @@ struct request_error topics_reject_repeated(void)
                                   SPAN_LITERAL("Duplicate topic in the request.")};
 }
 
-_Static_assert(LIMIT_CHANGES == 1000, "the text below says so");
+static_assert(LIMIT_CHANGES == 1000, "the text below says so");
 
 static struct span text_of(int16_t error)
 {

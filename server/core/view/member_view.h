@@ -5,7 +5,6 @@
 #ifndef SERVER_CORE_VIEW_MEMBER_VIEW_H
 #define SERVER_CORE_VIEW_MEMBER_VIEW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct group_slot;

@@ -195,8 +195,8 @@ bool shard_view_next_history(const struct group_slot *slot,
         .failed_ms = shard->failed_ms,
         .interval_ms = shard->interval_ms,
     };
-    _Static_assert(sizeof history->former_owners == sizeof shard->former_owners,
-                   "the view has all former owners");
+    static_assert(sizeof history->former_owners == sizeof shard->former_owners,
+                  "the view has all former owners");
     memcpy(history->former_owners, shard->former_owners, sizeof history->former_owners);
     return true;
 }

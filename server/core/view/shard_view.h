@@ -7,7 +7,6 @@
 #ifndef SERVER_CORE_VIEW_SHARD_VIEW_H
 #define SERVER_CORE_VIEW_SHARD_VIEW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

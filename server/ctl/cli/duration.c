@@ -1,6 +1,5 @@
 #include "server/ctl/cli/duration.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,5 @@
 #include "server/ctl/cli/instant.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>

@@ -5,7 +5,6 @@
 #ifndef SERVER_CTL_CLI_INTERRUPT_H
 #define SERVER_CTL_CLI_INTERRUPT_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "server/ctl/ctl.h"
@@ -32,6 +31,6 @@ void interrupt_set_child_group(pid_t group);
 
 /* Kills that group, reports [cause] and exits. This is safe in a signal handler. [cause] must need
  * no escaping in JSON. */
-_Noreturn void interrupt_exit(const char *cause);
+[[noreturn]] void interrupt_exit(const char *cause);
 
 #endif

@@ -11,7 +11,7 @@
 
 enum { TEXTS = 16, TEXT_BYTES = 32 };
 
-static _Thread_local struct {
+static thread_local struct {
     bool is_json;
     struct buf lines;
     char code[64];
@@ -122,8 +122,8 @@ void ctl_print_done(const struct ctl *ctl, const char *what, const char *name, c
 
 const char *ctl_text(const json_t *object, const char *name)
 {
-    static _Thread_local char texts[TEXTS][TEXT_BYTES];
-    static _Thread_local unsigned at;
+    static thread_local char texts[TEXTS][TEXT_BYTES];
+    static thread_local unsigned at;
     const json_t *value = json_object_get(object, name);
     if (json_is_string(value)) {
         return json_string_value(value);

@@ -1,6 +1,5 @@
 #include "server/ctl/cli/table.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,6 @@
 #ifndef SERVER_CTL_CLI_TABLE_H
 #define SERVER_CTL_CLI_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "rpc/base/buf.h"

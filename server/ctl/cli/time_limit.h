@@ -8,7 +8,6 @@
 #ifndef SERVER_CTL_CLI_TIME_LIMIT_H
 #define SERVER_CTL_CLI_TIME_LIMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

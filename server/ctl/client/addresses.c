@@ -12,8 +12,8 @@ enum { FAILED_MAX = 64, SOCKETS_MAX = 64 };
 /* ---- Failed addresses ---- */
 
 /* A ring buffer. An address is listed from the attempt to connect until its first good response. */
-static _Thread_local struct dialed_address failed[FAILED_MAX];
-static _Thread_local size_t failed_next;
+static thread_local struct dialed_address failed[FAILED_MAX];
+static thread_local size_t failed_next;
 
 static bool is_same(const struct dialed_address *a, const struct dialed_address *b)
 {
@@ -44,7 +44,7 @@ static void set_failed(const struct dialed_address *address, bool has_failed)
 /* ---- Sockets ---- */
 
 /* The open sockets of libcurl. A later request may get one of them from the pool. */
-static _Thread_local struct {
+static thread_local struct {
     curl_socket_t fd;
     struct dialed_address address;
 } sockets[SOCKETS_MAX];

@@ -10,7 +10,6 @@
 #define SERVER_CTL_CLIENT_ADDRESSES_H
 
 #include <curl/curl.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { ADDRESSES_IP_BYTES = 64 };

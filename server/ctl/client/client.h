@@ -10,7 +10,6 @@
 #define SERVER_CTL_CLIENT_CLIENT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

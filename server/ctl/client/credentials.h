@@ -7,7 +7,6 @@
 #define SERVER_CTL_CLIENT_CREDENTIALS_H
 
 #include <curl/curl.h>
-#include <stdbool.h>
 
 #include "rpc/base/span.h"
 

@@ -2,8 +2,6 @@
 #ifndef SERVER_CTL_CLIENT_KAFKA_PORT_H
 #define SERVER_CTL_CLIENT_KAFKA_PORT_H
 
-#include <stdbool.h>
-
 /* Whether the host and port of [url] respond to ApiVersions, over TLS if it has https. */
 bool kafka_port_responds(const char *url, int timeout_ms);
 

@@ -8,7 +8,7 @@
 #include "server/ctl/cli/time_limit.h"
 #include "server/system/clock.h"
 
-_Static_assert((int)ATTEMPT_MS <= (int)TIME_LIMIT_GRACE_MS, "a late write gets this long");
+static_assert((int)ATTEMPT_MS <= (int)TIME_LIMIT_GRACE_MS, "a late write gets this long");
 
 /* Follows the redirects of the node client->at, which end at the leader. */
 static enum attempt_outcome probe_leader(struct client *client, int64_t max_ms)

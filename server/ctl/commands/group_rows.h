@@ -4,7 +4,6 @@
 #define SERVER_CTL_COMMANDS_GROUP_ROWS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -41,7 +41,7 @@ void restore_suggest(struct client *client,
     }
     id.restores++;
     id.day_ms = clock_wall_ms();
-    _Static_assert(sizeof id.backup == sizeof file->id, "a cluster's id has all of the backup's");
+    static_assert(sizeof id.backup == sizeof file->id, "a cluster's id has all of the backup's");
     memcpy(id.backup, file->id, sizeof id.backup);
     cluster_id_format(&id, text);
 }

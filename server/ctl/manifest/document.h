@@ -3,7 +3,6 @@
 #ifndef SERVER_CTL_MANIFEST_DOCUMENT_H
 #define SERVER_CTL_MANIFEST_DOCUMENT_H
 
-#include <stdbool.h>
 #include <yaml.h>
 
 struct document {

@@ -4,7 +4,6 @@
 #define SERVER_CTL_WORK_ASSIGNMENT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct worker;
 

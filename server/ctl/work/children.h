@@ -2,7 +2,6 @@
 #ifndef SERVER_CTL_WORK_CHILDREN_H
 #define SERVER_CTL_WORK_CHILDREN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

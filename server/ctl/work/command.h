@@ -2,7 +2,6 @@
 #ifndef CTL_WORK_COMMAND_H
 #define CTL_WORK_COMMAND_H
 
-#include <stdbool.h>
 #include <sys/resource.h>
 #include <sys/types.h>
 #include <uv.h>

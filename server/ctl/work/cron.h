@@ -10,7 +10,6 @@
 #ifndef CTL_WORK_CRON_H
 #define CTL_WORK_CRON_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { CRON_SECOND, CRON_MINUTE, CRON_HOUR, CRON_DAY, CRON_MONTH, CRON_WEEKDAY, CRON_FIELDS };

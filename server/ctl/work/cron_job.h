@@ -18,7 +18,6 @@
 #ifndef SERVER_CTL_WORK_CRON_JOB_H
 #define SERVER_CTL_WORK_CRON_JOB_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

@@ -4,7 +4,6 @@
 #define SERVER_CTL_WORK_FAILURES_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

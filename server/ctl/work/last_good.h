@@ -8,7 +8,6 @@
 #define SERVER_CTL_WORK_LAST_GOOD_H
 
 #include <curl/curl.h>
-#include <stdbool.h>
 
 #include "rpc/base/span.h"
 

@@ -8,7 +8,6 @@
 #ifndef CTL_WORK_LEASE_H
 #define CTL_WORK_LEASE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* All zero: there is no lease. */

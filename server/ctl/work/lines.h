@@ -14,7 +14,6 @@
 #ifndef CTL_WORK_LINES_H
 #define CTL_WORK_LINES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/buf.h"

@@ -8,7 +8,6 @@
 #ifndef CTL_WORK_MEMBER_H
 #define CTL_WORK_MEMBER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/ctl/work/assignment.h"

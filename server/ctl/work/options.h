@@ -2,7 +2,6 @@
 #ifndef CTL_WORK_OPTIONS_H
 #define CTL_WORK_OPTIONS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

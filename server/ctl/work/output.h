@@ -8,8 +8,6 @@
 #ifndef CTL_WORK_OUTPUT_H
 #define CTL_WORK_OUTPUT_H
 
-#include <stdbool.h>
-
 #include "rpc/base/buf.h"
 
 /* A stopping command is read even if the buffer is full. Beyond the second limit, lines are lost.

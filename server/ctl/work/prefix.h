@@ -5,8 +5,6 @@
 #ifndef CTL_WORK_PREFIX_H
 #define CTL_WORK_PREFIX_H
 
-#include <stdbool.h>
-
 #include "rpc/base/span.h"
 #include "server/ctl/work/lines.h"
 

@@ -5,7 +5,6 @@
 #ifndef SERVER_CTL_WORK_RESOLVER_H
 #define SERVER_CTL_WORK_RESOLVER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

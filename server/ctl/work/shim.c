@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -54,7 +53,7 @@ static void report(const struct shim *shim)
 
 /* ---- The command ---- */
 
-static _Noreturn void exec_command(char **argv, pid_t shim)
+[[noreturn]] static void exec_command(char **argv, pid_t shim)
 {
     sigset_t none;
     sigemptyset(&none);
@@ -298,7 +297,7 @@ static bool open_shim(struct shim *shim)
     return prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
 }
 
-static _Noreturn void fail_to_open(void)
+[[noreturn]] static void fail_to_open(void)
 {
     terminal_print_to(stderr, "%s: only rosterctl work can start this program: %s\n", SHIM_NAME,
                       strerror(errno));

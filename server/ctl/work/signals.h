@@ -8,7 +8,6 @@
 #ifndef SERVER_CTL_WORK_SIGNALS_H
 #define SERVER_CTL_WORK_SIGNALS_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 /* Runs on the loop, once for all signals with this number that have arrived since its last run. */

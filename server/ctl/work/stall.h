@@ -3,7 +3,6 @@
 #ifndef SERVER_CTL_WORK_STALL_H
 #define SERVER_CTL_WORK_STALL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { STALL_DEFAULT_MS = 60000 };

@@ -3,7 +3,6 @@
 #ifndef SERVER_CTL_WORK_STATS_H
 #define SERVER_CTL_WORK_STATS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/buf.h"

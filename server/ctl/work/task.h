@@ -16,7 +16,6 @@
 #ifndef CTL_WORK_TASK_H
 #define CTL_WORK_TASK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/buf.h"

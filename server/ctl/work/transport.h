@@ -14,7 +14,6 @@
 #define SERVER_CTL_WORK_TRANSPORT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

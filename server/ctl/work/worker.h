@@ -3,7 +3,6 @@
 #ifndef CTL_WORK_WORKER_H
 #define CTL_WORK_WORKER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/resource.h>
 #include <uv.h>

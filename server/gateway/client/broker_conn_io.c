@@ -7,7 +7,7 @@
 #include "server/net/tls/tls_record.h"
 #include "server/system/tasks/lazy_free.h"
 
-_Static_assert((int)BROKER_CONN_CHUNK_BYTES <= (int)TLS_READ_BYTES, "TLS takes a piece at once");
+static_assert((int)BROKER_CONN_CHUNK_BYTES <= (int)TLS_READ_BYTES, "TLS takes a piece at once");
 
 /* ---- Output ---- */
 

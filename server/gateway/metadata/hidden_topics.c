@@ -25,7 +25,7 @@ static const struct {
                        "Allow the gateway's user to describe the topic. Until then Roster keeps it "
                        "as it was."},
 };
-_Static_assert(LIMIT_PARTITIONS == 100000, "a text above says so");
+static_assert(LIMIT_PARTITIONS == 100000, "a text above says so");
 
 const char *hidden_topics_reason_name(enum hidden_reason reason)
 {

@@ -46,7 +46,7 @@ static const struct {
     [METADATA_SYNC_NOT_WRITTEN] =
         {"not_written", "The metadata changes were not committed. The leader will retry."},
 };
-_Static_assert(LIMIT_KAFKA_BROKERS == 1000 && LIMIT_KAFKA_TEXT_BYTES == 255, "a text says so");
+static_assert(LIMIT_KAFKA_BROKERS == 1000 && LIMIT_KAFKA_TEXT_BYTES == 255, "a text says so");
 
 const char *metadata_sync_problem_name(enum metadata_sync_problem problem)
 {

@@ -4,7 +4,6 @@
 #ifndef SERVER_GATEWAY_METADATA_REFRESH_BACKOFF_H
 #define SERVER_GATEWAY_METADATA_REFRESH_BACKOFF_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct refresh_backoff {

@@ -16,7 +16,6 @@
 #ifndef SERVER_GATEWAY_OFFSETS_FOREIGN_CHANGES_H
 #define SERVER_GATEWAY_OFFSETS_FOREIGN_CHANGES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct group;

@@ -3,7 +3,6 @@
 #ifndef SERVER_GATEWAY_PROXY_PIPE_POOL_H
 #define SERVER_GATEWAY_PROXY_PIPE_POOL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "server/gateway/proxy/limits.h"

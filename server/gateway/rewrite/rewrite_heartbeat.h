@@ -19,7 +19,6 @@
 #ifndef SERVER_GATEWAY_REWRITE_REWRITE_HEARTBEAT_H
 #define SERVER_GATEWAY_REWRITE_REWRITE_HEARTBEAT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

@@ -2,7 +2,6 @@
 #ifndef SERVER_GATEWAY_REWRITE_ROUTES_H
 #define SERVER_GATEWAY_REWRITE_ROUTES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* API keys, including those that rpc/ does not know. */

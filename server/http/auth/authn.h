@@ -9,8 +9,6 @@
 #ifndef SERVER_HTTP_AUTH_AUTHN_H
 #define SERVER_HTTP_AUTH_AUTHN_H
 
-#include <stdbool.h>
-
 struct envelope;
 struct exchange;
 struct port;

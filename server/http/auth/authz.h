@@ -3,8 +3,6 @@
 #ifndef SERVER_HTTP_AUTH_AUTHZ_H
 #define SERVER_HTTP_AUTH_AUTHZ_H
 
-#include <stdbool.h>
-
 #include "server/core/state/security/acl.h"
 
 struct exchange;

@@ -4,8 +4,6 @@
 #ifndef SERVER_HTTP_AUTH_CSRF_H
 #define SERVER_HTTP_AUTH_CSRF_H
 
-#include <stdbool.h>
-
 struct exchange;
 
 /* Both functions return true if they have responded to the exchange. */

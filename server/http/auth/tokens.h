@@ -7,7 +7,6 @@
 #ifndef SERVER_HTTP_AUTH_TOKENS_H
 #define SERVER_HTTP_AUTH_TOKENS_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "rpc/base/buf.h"

@@ -14,8 +14,6 @@
 #ifndef SERVER_HTTP_CONN_ADDRESS_LIMIT_H
 #define SERVER_HTTP_CONN_ADDRESS_LIMIT_H
 
-#include <stdbool.h>
-
 #include "server/net/addresses.h"
 
 struct http_conn;

@@ -6,8 +6,6 @@
 #ifndef SERVER_HTTP_CONN_FLOOD_LOG_H
 #define SERVER_HTTP_CONN_FLOOD_LOG_H
 
-#include <stdbool.h>
-
 struct http_conn;
 
 /* Counts a step after which [conn] still lacks a login. [is_last]: the connection ends with it. */

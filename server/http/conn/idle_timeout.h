@@ -5,7 +5,6 @@
 #ifndef SERVER_HTTP_CONN_IDLE_TIMEOUT_H
 #define SERVER_HTTP_CONN_IDLE_TIMEOUT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

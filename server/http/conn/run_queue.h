@@ -11,7 +11,6 @@
 #ifndef SERVER_HTTP_CONN_RUN_QUEUE_H
 #define SERVER_HTTP_CONN_RUN_QUEUE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 

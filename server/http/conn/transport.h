@@ -8,8 +8,6 @@
 #ifndef SERVER_HTTP_CONN_TRANSPORT_H
 #define SERVER_HTTP_CONN_TRANSPORT_H
 
-#include <stdbool.h>
-
 #include "rpc/base/buf.h"
 #include "server/net/tls/tls_handshake.h"
 

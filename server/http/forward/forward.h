@@ -9,7 +9,6 @@
 #ifndef SERVER_HTTP_FORWARD_FORWARD_H
 #define SERVER_HTTP_FORWARD_FORWARD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

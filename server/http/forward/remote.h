@@ -6,7 +6,6 @@
 #ifndef SERVER_HTTP_FORWARD_REMOTE_H
 #define SERVER_HTTP_FORWARD_REMOTE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/buf.h"

@@ -3,7 +3,6 @@
 #ifndef SERVER_HTTP_JSON_BODY_H
 #define SERVER_HTTP_JSON_BODY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

@@ -76,9 +76,9 @@ static void scan_byte(struct scan *scan, uint8_t ch)
 static bool check_text(const struct body_parser *parser, struct span text)
 {
     /* All that is counted takes at least a byte, so a short text is within the lowest limit. */
-    _Static_assert(HTTP_SYNC_JSON_VALUES <= HTTP_JSON_VALUE_BYTES &&
-                       HTTP_SYNC_JSON_VALUES <= HTTP_JSON_SLOW_CHARACTERS,
-                   "the lowest limit");
+    static_assert(HTTP_SYNC_JSON_VALUES <= HTTP_JSON_VALUE_BYTES &&
+                      HTTP_SYNC_JSON_VALUES <= HTTP_JSON_SLOW_CHARACTERS,
+                  "the lowest limit");
     if (text.len <= HTTP_SYNC_JSON_VALUES) {
         return true;
     }

@@ -3,7 +3,6 @@
 #ifndef SERVER_HTTP_JSON_PAGE_H
 #define SERVER_HTTP_JSON_PAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct exchange;

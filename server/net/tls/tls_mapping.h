@@ -10,8 +10,6 @@
 #ifndef SERVER_NET_TLS_TLS_MAPPING_H
 #define SERVER_NET_TLS_TLS_MAPPING_H
 
-#include <stdbool.h>
-
 #include "rpc/base/buf.h"
 
 /* What a subject may cost: the steps of one search, the searches of one rule, and the name. */

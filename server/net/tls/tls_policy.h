@@ -3,7 +3,6 @@
 #define SERVER_NET_TLS_TLS_POLICY_H
 
 #include <openssl/types.h>
-#include <stdbool.h>
 
 #include "server/config/config_listener.h"
 

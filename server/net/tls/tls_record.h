@@ -2,8 +2,6 @@
 #ifndef SERVER_NET_TLS_TLS_RECORD_H
 #define SERVER_NET_TLS_TLS_RECORD_H
 
-#include <stdbool.h>
-
 #include "rpc/base/span.h"
 
 enum {

@@ -320,7 +320,7 @@ static struct span decrypt(struct tls_session *session, struct span bytes, struc
  * Returns that rest. */
 static struct span finish_record(struct tls_session *session, struct span cipher, struct buf *plain)
 {
-    _Static_assert(TLS_READ_BYTES >= TLS_RECORD_HEAD_BYTES + TLS_RECORD_BODY_BYTES_MAX, "it fits");
+    static_assert(TLS_READ_BYTES >= TLS_RECORD_HEAD_BYTES + TLS_RECORD_BODY_BYTES_MAX, "it fits");
     buf_append(&session->kept, cipher.data, TLS_READ_BYTES);
     struct span partial = decrypt(session, buf_span(&session->kept), plain);
     size_t used = TLS_READ_BYTES - partial.len;

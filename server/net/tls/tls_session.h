@@ -13,7 +13,6 @@
 #define SERVER_NET_TLS_TLS_SESSION_H
 
 #include <openssl/types.h>
-#include <stdbool.h>
 
 #include "rpc/base/buf.h"
 #include "server/system/tasks/thread_pool.h"

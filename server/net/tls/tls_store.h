@@ -3,7 +3,6 @@
 #define SERVER_NET_TLS_TLS_STORE_H
 
 #include <openssl/x509.h>
-#include <stdbool.h>
 
 #include "server/config/config_listener.h"
 

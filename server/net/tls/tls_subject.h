@@ -5,7 +5,6 @@
 #define SERVER_NET_TLS_TLS_SUBJECT_H
 
 #include <openssl/types.h>
-#include <stdbool.h>
 
 #include "rpc/base/buf.h"
 

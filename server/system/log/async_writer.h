@@ -3,7 +3,6 @@
 #ifndef SERVER_SYSTEM_LOG_ASYNC_WRITER_H
 #define SERVER_SYSTEM_LOG_ASYNC_WRITER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

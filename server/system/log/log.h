@@ -10,7 +10,6 @@
 #ifndef SERVER_SYSTEM_LOG_LOG_H
 #define SERVER_SYSTEM_LOG_LOG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

@@ -20,7 +20,7 @@
 #endif
 
 /* makecontext() cannot pass a pointer. */
-static _Thread_local struct coroutine *beginning;
+static thread_local struct coroutine *beginning;
 
 void coroutine_init(struct coroutine *coroutine,
                     void (*fn)(void *arg),
@@ -45,7 +45,7 @@ static void first_frame(void)
 
 static void begin(struct coroutine *coroutine)
 {
-    static _Thread_local ucontext_t start;
+    static thread_local ucontext_t start;
     coroutine->is_begun = true;
     beginning = coroutine;
     ensure(getcontext(&start) == 0);

@@ -4,7 +4,6 @@
 #define SERVER_SYSTEM_TASKS_COROUTINE_H
 
 #include <setjmp.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 /* A saved execution context. */

@@ -6,7 +6,6 @@
 #ifndef SERVER_SYSTEM_TASKS_STACK_POOL_H
 #define SERVER_SYSTEM_TASKS_STACK_POOL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum {

@@ -12,7 +12,6 @@
 #define SERVER_SYSTEM_TASKS_THREAD_POOL_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 #include <uv.h>

@@ -5,7 +5,6 @@
 #ifndef SERVER_SYSTEM_TASKS_WAKEUP_H
 #define SERVER_SYSTEM_TASKS_WAKEUP_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 struct wakeup {

@@ -15,7 +15,6 @@
 #include <fcntl.h>
 #include <netinet/tcp.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -54,7 +53,7 @@ struct disk {
 
 static uint8_t *batch; /* aligned for O_DIRECT */
 
-static _Noreturn void fail(const char *what)
+[[noreturn]] static void fail(const char *what)
 {
     perror(what);
     exit(1);
@@ -170,7 +169,7 @@ static void write_batch(struct disk *disk, size_t len)
 
 /* ---- The follower ---- */
 
-static _Noreturn void follow(struct disk disk, const char *port)
+[[noreturn]] static void follow(struct disk disk, const char *port)
 {
     int listener = listen_on(port);
     int fd = accept(listener, NULL, NULL);
@@ -308,7 +307,7 @@ static void replicate(const int followers[FOLLOWERS], size_t len)
     }
 }
 
-static _Noreturn void lead(struct disk disk, const char *port, const int followers[FOLLOWERS])
+[[noreturn]] static void lead(struct disk disk, const char *port, const int followers[FOLLOWERS])
 {
     static struct epoll_event events[EVENTS_MAX];
     static struct iteration iteration;

@@ -9,7 +9,6 @@
  * successful Heartbeat (16 bytes, the default) or OffsetCommit (37). All responses to the requests
  * of one read are written at once. */
 #include <arpa/inet.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,7 +25,7 @@ enum {
 };
 
 struct row {
-    _Alignas(64) uint64_t key;
+    alignas(64) uint64_t key;
     uint64_t deadline_ms;
     uint64_t heartbeats;
 };

@@ -6,7 +6,6 @@
 #ifndef TESTS_BENCHMARKS_LOADGEN_DIRECTORY_H
 #define TESTS_BENCHMARKS_LOADGEN_DIRECTORY_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "rpc/base/span.h"

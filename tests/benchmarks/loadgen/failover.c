@@ -10,7 +10,9 @@
 #include "tests/benchmarks/loadgen/member.h"
 #include "tests/benchmarks/loadgen/verify.h"
 
-enum { COMMIT_TICK_MS = 5, WAIT_TICK_MS = 20, CALM_MAX_MS = 120000 };
+constexpr int COMMIT_TICK_MS = 5;
+constexpr int WAIT_TICK_MS = 20;
+constexpr int CALM_MAX_MS = 120000;
 
 struct failover {
     struct population *population;

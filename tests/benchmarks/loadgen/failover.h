@@ -12,8 +12,6 @@
 #ifndef TESTS_BENCHMARKS_LOADGEN_FAILOVER_H
 #define TESTS_BENCHMARKS_LOADGEN_FAILOVER_H
 
-#include <stdbool.h>
-
 #include "tests/benchmarks/loadgen/population.h"
 
 /* The population must not be formed yet. Returns false if a count that must be zero is not. */

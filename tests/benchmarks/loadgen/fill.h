@@ -4,8 +4,6 @@
 #ifndef TESTS_BENCHMARKS_LOADGEN_FILL_H
 #define TESTS_BENCHMARKS_LOADGEN_FILL_H
 
-#include <stdbool.h>
-
 #include "tests/benchmarks/loadgen/directory.h"
 
 struct fill_options {

@@ -25,8 +25,6 @@
 #ifndef TESTS_BENCHMARKS_LOADGEN_FLEET_H
 #define TESTS_BENCHMARKS_LOADGEN_FLEET_H
 
-#include <stdbool.h>
-
 /* Runs until the input ends. Returns false if [nodes] is no list of addresses. */
 bool fleet_run(const char *nodes, unsigned session_ms);
 

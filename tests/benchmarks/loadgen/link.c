@@ -7,7 +7,7 @@
 #include "rpc/kafka/frame.h"
 #include "tests/benchmarks/loadgen/link_tls.h"
 
-enum { READ_BYTES = 256 * 1024, FRAME_BYTES_MAX = 100 << 20, CLIENT_ID_BYTES = 12 };
+enum { READ_BYTES = 256 * 1024, FRAME_BYTES_MAX = 100 << 20 };
 
 /* A request on the link. The requests are in the order in which they were sent. */
 struct pending {
@@ -376,14 +376,14 @@ static void send_bytes(struct link *link, struct span bytes)
 
 static void encode(const struct pending *pending, const void *body)
 {
-    static const char client_id[CLIENT_ID_BYTES] = "load-client1";
+    static const char client_id[] = "load-client1";
     output.len = 0;
     buf_put_be32(&output, 0);
     buf_put_be16(&output, (uint16_t)pending->api->key);
     buf_put_be16(&output, (uint16_t)pending->version);
     buf_put_be32(&output, (uint32_t)pending->correlation_id);
-    buf_put_be16(&output, sizeof client_id);
-    buf_append(&output, client_id, sizeof client_id);
+    buf_put_be16(&output, sizeof client_id - 1);
+    buf_append(&output, client_id, sizeof client_id - 1);
     if (api_is_flexible(pending->api, pending->version)) {
         buf_put_u8(&output, 0);
     }

@@ -8,7 +8,6 @@
 #define TESTS_BENCHMARKS_LOADGEN_LINK_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

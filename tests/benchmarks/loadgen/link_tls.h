@@ -3,7 +3,6 @@
 #define TESTS_BENCHMARKS_LOADGEN_LINK_TLS_H
 
 #include <openssl/types.h>
-#include <stdbool.h>
 
 #include "rpc/base/buf.h"
 

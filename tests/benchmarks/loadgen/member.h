@@ -10,7 +10,6 @@
 #ifndef TESTS_BENCHMARKS_LOADGEN_MEMBER_H
 #define TESTS_BENCHMARKS_LOADGEN_MEMBER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

@@ -3,7 +3,6 @@
 #ifndef TESTS_BENCHMARKS_LOADGEN_POPULATION_H
 #define TESTS_BENCHMARKS_LOADGEN_POPULATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

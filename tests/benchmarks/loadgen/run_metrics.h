@@ -2,7 +2,6 @@
 #ifndef TESTS_BENCHMARKS_LOADGEN_RUN_METRICS_H
 #define TESTS_BENCHMARKS_LOADGEN_RUN_METRICS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tests/benchmarks/loadgen/histogram.h"

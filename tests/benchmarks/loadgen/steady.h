@@ -4,8 +4,6 @@
 #ifndef TESTS_BENCHMARKS_LOADGEN_STEADY_H
 #define TESTS_BENCHMARKS_LOADGEN_STEADY_H
 
-#include <stdbool.h>
-
 #include "tests/benchmarks/loadgen/population.h"
 
 struct steady_options {

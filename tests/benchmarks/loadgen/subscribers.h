@@ -12,8 +12,6 @@
 #ifndef TESTS_BENCHMARKS_LOADGEN_SUBSCRIBERS_H
 #define TESTS_BENCHMARKS_LOADGEN_SUBSCRIBERS_H
 
-#include <stdbool.h>
-
 #include "tests/benchmarks/loadgen/directory.h"
 
 struct subscribers_options {

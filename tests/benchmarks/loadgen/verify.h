@@ -3,7 +3,6 @@
 #ifndef TESTS_BENCHMARKS_LOADGEN_VERIFY_H
 #define TESTS_BENCHMARKS_LOADGEN_VERIFY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tests/benchmarks/loadgen/population.h"

@@ -202,7 +202,7 @@ static bool take_response(struct web_client *client)
 static bool receive(struct web_client *client)
 {
     static char bytes[READ_BYTES];
-    _Alignas(struct cmsghdr) char stamp[CMSG_SPACE(sizeof(struct timeval))];
+    alignas(struct cmsghdr) char stamp[CMSG_SPACE(sizeof(struct timeval))];
     do {
         struct msghdr message = {.msg_iov = &(struct iovec){bytes, sizeof bytes},
                                  .msg_iovlen = 1,

@@ -9,7 +9,6 @@
 #define TESTS_BENCHMARKS_LOADGEN_WEB_CLIENT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <uv.h>
 
 #include "rpc/base/buf.h"

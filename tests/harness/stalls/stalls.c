@@ -20,9 +20,9 @@
 
 /* Declares [real], the function that this library hides. */
 #define REAL(name)                                  \
-    static __typeof__(name) *_Atomic real;          \
+    static typeof(name) *_Atomic real;              \
     if (real == NULL) {                             \
-        __typeof__(name) *found;                    \
+        typeof(name) *found;                        \
         *(void **)&found = dlsym(RTLD_NEXT, #name); \
         real = found;                               \
     }
@@ -66,7 +66,7 @@ static int64_t now_ms(void)
 
 static void stall(uint32_t longest_ms)
 {
-    static _Thread_local int64_t next_ms;
+    static thread_local int64_t next_ms;
     if (longest_ms > 0 && now_ms() >= next_ms && random_below(2) == 0) {
         usleep(random_below(longest_ms * 1000));
         next_ms = now_ms() + random_below(longest_ms * WORK_PER_STALL);

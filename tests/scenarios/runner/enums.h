@@ -3,7 +3,6 @@
 #ifndef TESTS_SCENARIOS_RUNNER_ENUMS_H
 #define TESTS_SCENARIOS_RUNNER_ENUMS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

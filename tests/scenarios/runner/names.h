@@ -3,7 +3,6 @@
 #ifndef TESTS_SCENARIOS_RUNNER_NAMES_H
 #define TESTS_SCENARIOS_RUNNER_NAMES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/arena.h"

@@ -7,7 +7,6 @@
 #ifndef TESTS_SCENARIOS_RUNNER_SAVED_LOG_H
 #define TESTS_SCENARIOS_RUNNER_SAVED_LOG_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "tests/scenarios/runner/world.h"

@@ -2,7 +2,6 @@
 #ifndef TESTS_SCENARIOS_RUNNER_WORLD_H
 #define TESTS_SCENARIOS_RUNNER_WORLD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/arena.h"

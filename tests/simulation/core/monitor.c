@@ -93,7 +93,7 @@ static void count_findings(const struct health *health, const struct machine *ma
     }
 }
 
-/* If this were inlined beside setjmp(), gcc 14 would warn that longjmp() clobbers its variables. */
+/* If this were inlined beside setjmp(), gcc would warn that longjmp() clobbers its variables. */
 __attribute__((noinline)) static void check_groups(struct pass *pass)
 {
     struct sim *sim = pass->sim;

@@ -10,13 +10,13 @@
 #define TESTS_SIMULATION_RAFTLOG_SIM_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raftlog/guard/guard.h"
 
-enum { SIM_NODES_MAX = 5, SIM_MS = 1000, SIM_SECOND = 1000 * SIM_MS }; /* time is in microseconds */
-enum { SIM_HEARTBEAT_MS = 100 };
+enum { SIM_NODES_MAX = 5, SIM_HEARTBEAT_MS = 100 };
+constexpr int SIM_MS = 1000; /* time is in microseconds */
+constexpr int SIM_SECOND = 1000 * SIM_MS;
 
 enum sim_fault {
     SIM_CRASH = 1,

@@ -207,7 +207,8 @@ Test(raft_dir, first_write_that_was_torn_is_removed)
     cr_assert_eq(found.health, RAFT_DIR_INTACT);
     cr_assert_str_eq(found.torn, "open-2");
     cr_assert_eq(raft_files_remove(directory, found.torn), 0);
-    cr_assert_str_eq(inspect().torn, "");
+    found = inspect();
+    cr_assert_str_eq(found.torn, "");
     put_batch(&out, 64); /* of the same write or of a later one, which unknown */
     directory_write("open-2", out.data, out.len);
     found = inspect();

@@ -2,8 +2,6 @@
 #ifndef TESTS_UNIT_RPC_GOLDEN_H
 #define TESTS_UNIT_RPC_GOLDEN_H
 
-#include <stdbool.h>
-
 #include "rpc/base/buf.h"
 #include "rpc/kafka/schema.h"
 

@@ -159,10 +159,7 @@ Test(codec, set_defaults)
 }
 
 /* SPAN_LITERAL() for the initializer of a static variable. */
-#define STATIC_SPAN(text_)                             \
-    {                                                  \
-        (const uint8_t *)("" text_), sizeof(text_) - 1 \
-    }
+#define STATIC_SPAN(text_) {(const uint8_t *)("" text_), sizeof(text_) - 1}
 
 static struct rows_part two_parts[] = {{-2, STATIC_SPAN("two")}, {3, STATIC_SPAN("")}};
 static struct span two_words[] = {STATIC_SPAN("hello"), STATIC_SPAN("")};

@@ -18,7 +18,7 @@
 #include "server/core/request/import_result.h"
 #include "server/core/request/response.h"
 
-_Static_assert(LIMIT_CHANGES == 1000, "the text below says so");
+static_assert(LIMIT_CHANGES == 1000, "the text below says so");
 
 static struct span text_of(int16_t error)
 {

@@ -6,7 +6,6 @@
 #ifndef SERVER_CORE_GROUP_RUNTIME_PENDING_LEAVES_H
 #define SERVER_CORE_GROUP_RUNTIME_PENDING_LEAVES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/core/containers/deadline.h"

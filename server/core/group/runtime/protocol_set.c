@@ -2,7 +2,7 @@
 
 #include "rpc/base/minmax.h"
 
-_Static_assert(LIMIT_PROTOCOLS <= 32, "a word has a bit for each");
+static_assert(LIMIT_PROTOCOLS <= 32, "a word has a bit for each");
 
 /* The slot of the key, or the free one where it belongs. */
 static size_t slot_of(const struct protocol_set *set, uint64_t key)

@@ -6,8 +6,6 @@
 #ifndef SERVER_CORE_GROUP_RUNTIME_RUNTIME_KIND_H
 #define SERVER_CORE_GROUP_RUNTIME_RUNTIME_KIND_H
 
-#include <stdbool.h>
-
 struct coordinator;
 struct group_runtime;
 struct member;

@@ -1,5 +1,7 @@
 /* Records that commit and delete offsets. A commit is validated against the group as of its log
  * index, R4 (checked commits), so a removed member cannot commit. */
+#include <stdckdint.h>
+
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/ids.h"
@@ -127,7 +129,7 @@ static int64_t expiry_of(int64_t commit_ms, int64_t retention_ms)
         return -1; /* the configured retention applies */
     }
     int64_t expire_ms;
-    bool overflows = __builtin_add_overflow(commit_ms, retention_ms, &expire_ms);
+    bool overflows = ckd_add(&expire_ms, commit_ms, retention_ms);
     return overflows ? INT64_MAX : expire_ms;
 }
 

@@ -17,7 +17,6 @@
 #ifndef SERVER_CORE_STATE_CONSUMER_CONSUMER_GROUP_H
 #define SERVER_CORE_STATE_CONSUMER_CONSUMER_GROUP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef SERVER_CORE_STATE_CONSUMER_CONSUMER_PROTOCOL_H
 #define SERVER_CORE_STATE_CONSUMER_CONSUMER_PROTOCOL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/arena.h"

@@ -7,7 +7,6 @@
 #ifndef SERVER_CORE_STATE_CONSUMER_MIXED_SUBSCRIPTIONS_H
 #define SERVER_CORE_STATE_CONSUMER_MIXED_SUBSCRIPTIONS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct consumer_subscription;

@@ -15,7 +15,6 @@
 #ifndef SERVER_CORE_STATE_GROUP_GROUP_H
 #define SERVER_CORE_STATE_GROUP_GROUP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

@@ -9,7 +9,6 @@
 #ifndef SERVER_CORE_STATE_GROUP_GROUP_CUTOVER_H
 #define SERVER_CORE_STATE_GROUP_GROUP_CUTOVER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum cutover_stage {

@@ -8,7 +8,6 @@
 #ifndef SERVER_CORE_STATE_GROUP_GROUP_ORIGIN_H
 #define SERVER_CORE_STATE_GROUP_GROUP_ORIGIN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

@@ -239,9 +239,9 @@ static uint64_t hash_of(uint64_t group, const struct seek_state *seek)
 
 void group_seek_set(struct cow *cow, struct group *group, const struct seek_state *from)
 {
-    _Static_assert(sizeof(struct group_seek) <= STATE_SIZE_SEEK &&
-                       sizeof(struct seek_shard) <= STATE_SIZE_SEEK_SHARD,
-                   "a seek is allocated with its accounted size");
+    static_assert(sizeof(struct group_seek) <= STATE_SIZE_SEEK &&
+                      sizeof(struct seek_shard) <= STATE_SIZE_SEEK_SHARD,
+                  "a seek is allocated with its accounted size");
     int64_t size = group_seek_size(from);
     struct group_seek *seek = memory_new((size_t)size);
     uint8_t *strings = (uint8_t *)(seek->shards + from->shards_count);

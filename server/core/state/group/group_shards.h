@@ -5,7 +5,6 @@
 #ifndef SERVER_CORE_STATE_GROUP_GROUP_SHARDS_H
 #define SERVER_CORE_STATE_GROUP_GROUP_SHARDS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/core/state/group/group_origin.h"

@@ -12,7 +12,6 @@
 #ifndef SERVER_CORE_STATE_GROUP_GROUP_START_H
 #define SERVER_CORE_STATE_GROUP_GROUP_START_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct group;

@@ -196,7 +196,7 @@ static struct member *allocate(struct cow *cow,
                                const struct member_state *from,
                                const struct consumer_subscription *subscription)
 {
-    enum { ALIGN = _Alignof(struct member_protocols) };
+    enum { ALIGN = alignof(struct member_protocols) };
     const struct consumer_member *consumer = from->consumer;
     size_t data = from->member_id.len + from->instance_id.len + from->client_id.len +
                   from->client_host.len + protocols_bytes(from);

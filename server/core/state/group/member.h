@@ -3,7 +3,6 @@
 #ifndef SERVER_CORE_STATE_GROUP_MEMBER_H
 #define SERVER_CORE_STATE_GROUP_MEMBER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/arena.h"

@@ -20,7 +20,7 @@ struct offset_ext {
     uint8_t metadata[];
 };
 
-_Static_assert(sizeof(struct offset_row) == 32, "partition and stamp share a word");
+static_assert(sizeof(struct offset_row) == 32, "partition and stamp share a word");
 
 static struct offset_ext *ext_of(const struct offset_row *row)
 {

@@ -4,7 +4,6 @@
 #ifndef SERVER_CORE_STATE_OFFSETS_OFFSETS_H
 #define SERVER_CORE_STATE_OFFSETS_OFFSETS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

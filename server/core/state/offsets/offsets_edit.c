@@ -7,8 +7,8 @@
 #include "server/core/state/offsets/offsets_table.h"
 #include "server/core/state/state_edit.h"
 
-_Static_assert((int)LIMIT_PARTITIONS <= OFFSETS_PARTITION_MAX,
-               "a row can store every partition number");
+static_assert((int)LIMIT_PARTITIONS <= OFFSETS_PARTITION_MAX,
+              "a row can store every partition number");
 
 /* How many pages [rows] rows need. */
 static int32_t count_pages(uint32_t rows)

@@ -2,10 +2,10 @@
 
 #include "rpc/base/minmax.h"
 
-_Static_assert(offsetof(struct assigned_range, topic) == offsetof(struct range, topic) &&
-                   offsetof(struct assigned_range, first) == offsetof(struct range, first) &&
-                   offsetof(struct assigned_range, count) == offsetof(struct range, count),
-               "struct assigned_range must start like struct range");
+static_assert(offsetof(struct assigned_range, topic) == offsetof(struct range, topic) &&
+                  offsetof(struct assigned_range, first) == offsetof(struct range, first) &&
+                  offsetof(struct assigned_range, count) == offsetof(struct range, count),
+              "struct assigned_range must start like struct range");
 
 void assigned_ranges_skip(struct assigned_ranges *ranges, uint64_t topic, int32_t partition)
 {

@@ -3,7 +3,6 @@
 #ifndef SERVER_CORE_STATE_RANGES_RANGE_SET_H
 #define SERVER_CORE_STATE_RANGES_RANGE_SET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/arena.h"

@@ -4,7 +4,6 @@
 #ifndef SERVER_CORE_STATE_RANGES_RANGES_H
 #define SERVER_CORE_STATE_RANGES_RANGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

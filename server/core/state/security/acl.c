@@ -71,8 +71,8 @@ const char *acl_validate_filter(const struct acl *filter)
     return NULL;
 }
 
-_Static_assert(LIMIT_ACL_NAME_BYTES == 249 && LIMIT_ACL_PRINCIPAL_BYTES == 1024,
-               "the messages below state these limits");
+static_assert(LIMIT_ACL_NAME_BYTES == 249 && LIMIT_ACL_PRINCIPAL_BYTES == 1024,
+              "the messages below state these limits");
 
 static bool is_principal(struct span text)
 {

@@ -3,7 +3,6 @@
 #ifndef SERVER_CORE_STATE_SECURITY_ACL_H
 #define SERVER_CORE_STATE_SECURITY_ACL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/arena.h"

@@ -376,7 +376,7 @@ static void move_gap(struct acls *acls, int32_t to)
     acls->gap = to;
 }
 
-_Static_assert(2 * LIMIT_ACLS <= UINT16_MAX, "acls.order has 16 bits for a slot");
+static_assert(2 * LIMIT_ACLS <= UINT16_MAX, "acls.order has 16 bits for a slot");
 
 /* No slot is free, so the gap is empty and can be moved without copying. */
 static void add_slots(struct acls *acls)

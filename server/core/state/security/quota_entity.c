@@ -55,7 +55,7 @@ const char *quota_entity_add(struct quota_entity *entity,
     return NULL;
 }
 
-_Static_assert(LIMIT_QUOTA_NAME_BYTES == 256, "the message below states this limit");
+static_assert(LIMIT_QUOTA_NAME_BYTES == 256, "the message below states this limit");
 
 static bool has_valid_length(int type, struct span name)
 {

@@ -14,7 +14,6 @@
 #ifndef SERVER_CORE_STATE_TOPIC_LINEAGE_H
 #define SERVER_CORE_STATE_TOPIC_LINEAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/arena.h"

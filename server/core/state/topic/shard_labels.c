@@ -8,8 +8,8 @@
 #include "server/core/state/row_hash.h"
 #include "server/core/state/topic/topic.h"
 
-_Static_assert(LIMIT_SHARD_NAME_BYTES <= UINT8_MAX, "packed_label.len holds a name's length");
-_Static_assert(PAGE_LABELS == 64, "label_page_ref.live has a bit for each label");
+static_assert(LIMIT_SHARD_NAME_BYTES <= UINT8_MAX, "packed_label.len holds a name's length");
+static_assert(PAGE_LABELS == 64, "label_page_ref.live has a bit for each label");
 
 static size_t size_of(int32_t pages_count)
 {

@@ -19,7 +19,6 @@
 #ifndef SERVER_CORE_STATE_TOPIC_SHARD_NAMES_H
 #define SERVER_CORE_STATE_TOPIC_SHARD_NAMES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

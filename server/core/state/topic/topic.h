@@ -3,7 +3,6 @@
 #ifndef SERVER_CORE_STATE_TOPIC_TOPIC_H
 #define SERVER_CORE_STATE_TOPIC_TOPIC_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/span.h"

@@ -1,7 +1,6 @@
 /* A member of a group by librdkafka itself, in C. */
 #include <librdkafka/rdkafka.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,6 @@
 #ifndef TESTS_SIMULATION_CLUSTER_CLIENTS_PARTITION_SET_H
 #define TESTS_SIMULATION_CLUSTER_CLIENTS_PARTITION_SET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/kafka/uuid.h"

@@ -2,7 +2,6 @@
 #ifndef TESTS_SIMULATION_CLUSTER_RUNNER_RNG_H
 #define TESTS_SIMULATION_CLUSTER_RUNNER_RNG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct rng {

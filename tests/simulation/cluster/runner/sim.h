@@ -7,7 +7,6 @@
 #ifndef TESTS_SIMULATION_CLUSTER_RUNNER_SIM_H
 #define TESTS_SIMULATION_CLUSTER_RUNNER_SIM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -122,7 +121,7 @@ static inline bool sim_has_kafka_clients(const struct sim *sim)
 }
 
 /* Reports a failed check and exits. Implemented by each simulation. */
-_Noreturn void sim_fail(struct sim *sim, const char *format, ...)
+[[noreturn]] void sim_fail(struct sim *sim, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void sim_trace(struct sim *sim, const char *format, ...) __attribute__((format(printf, 2, 3)));
 

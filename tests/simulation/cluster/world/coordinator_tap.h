@@ -3,7 +3,6 @@
 #ifndef TESTS_SIMULATION_CLUSTER_WORLD_COORDINATOR_TAP_H
 #define TESTS_SIMULATION_CLUSTER_WORLD_COORDINATOR_TAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "server/core/coordinator.h"

@@ -3,7 +3,6 @@
 #ifndef TESTS_SIMULATION_CLUSTER_WORLD_FIBER_H
 #define TESTS_SIMULATION_CLUSTER_WORLD_FIBER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct fiber;

@@ -1,7 +1,6 @@
 #include "tests/simulation/cluster/world/heap.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,7 +32,7 @@ struct heap_block {
     size_t size;
     size_t unused;
 };
-_Static_assert(sizeof(struct heap_block) % 16 == 0, "blocks would be misaligned");
+static_assert(sizeof(struct heap_block) % 16 == 0, "blocks would be misaligned");
 
 static struct heap *current;
 

@@ -125,7 +125,7 @@ struct kernel_task *process_start_task(struct process *process,
  * connections. */
 void process_end(struct process *process, bool has_power);
 /* The process calls this to end itself. Does not return. */
-_Noreturn void process_quit(enum node_end ending, int status);
+[[noreturn]] void process_quit(enum node_end ending, int status);
 /* Continues the tasks that were held. */
 void process_continue(struct process *process);
 /* Counts a step of I/O. Does not return if the process ends here. */
@@ -310,6 +310,6 @@ void disk_list_free(char **names, size_t count);
 
 /* ---- system.c ---- */
 
-_Noreturn void system_end_process(int status);
+[[noreturn]] void system_end_process(int status);
 
 #endif

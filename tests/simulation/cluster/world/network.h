@@ -9,7 +9,6 @@
 #ifndef TESTS_SIMULATION_CLUSTER_WORLD_NETWORK_H
 #define TESTS_SIMULATION_CLUSTER_WORLD_NETWORK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef TESTS_SIMULATION_CLUSTER_WORLD_NODE_H
 #define TESTS_SIMULATION_CLUSTER_WORLD_NODE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,5 +1,6 @@
 /* A simulated process: its tasks and file descriptors. */
 #include <errno.h>
+#include <stddef.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"
@@ -161,7 +162,7 @@ void process_quit(enum node_end ending, int status)
     current->ending = ending;
     current->status = status;
     fiber_leave();
-    __builtin_unreachable(); /* nobody will enter this fiber again */
+    unreachable(); /* nobody will enter this fiber again */
 }
 
 static bool is_due(unsigned *left)

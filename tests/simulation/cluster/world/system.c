@@ -13,10 +13,10 @@
 #include "rpc/base/ensure.h"
 #include "tests/simulation/cluster/world/kernel.h"
 
-_Noreturn void __real__exit(int status);
-_Noreturn void __real_abort(void);
-_Noreturn void __wrap__exit(int status);
-_Noreturn void __wrap_abort(void);
+[[noreturn]] void __real__exit(int status);
+[[noreturn]] void __real_abort(void);
+[[noreturn]] void __wrap__exit(int status);
+[[noreturn]] void __wrap_abort(void);
 int __real_clock_gettime(clockid_t id, struct timespec *time);
 int __wrap_clock_gettime(clockid_t id, struct timespec *time);
 int __wrap_gettimeofday(struct timeval *time, void *zone);
@@ -34,12 +34,12 @@ int __wrap___poll_chk(struct pollfd *fds, nfds_t count, int timeout_ms, size_t s
 
 enum { OPEN_FILES_MAX = 65536 };
 
-_Noreturn void system_end_process(int status)
+[[noreturn]] void system_end_process(int status)
 {
     __real__exit(status);
 }
 
-_Noreturn void __wrap__exit(int status)
+[[noreturn]] void __wrap__exit(int status)
 {
     if (process_current() != NULL) {
         process_quit(NODE_QUIT, status);
@@ -47,7 +47,7 @@ _Noreturn void __wrap__exit(int status)
     __real__exit(status);
 }
 
-_Noreturn void __wrap_abort(void)
+[[noreturn]] void __wrap_abort(void)
 {
     if (process_current() != NULL) {
         process_quit(NODE_ABORTED, 134);

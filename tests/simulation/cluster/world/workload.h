@@ -3,7 +3,6 @@
 #ifndef TESTS_SIMULATION_CLUSTER_WORLD_WORKLOAD_H
 #define TESTS_SIMULATION_CLUSTER_WORLD_WORKLOAD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

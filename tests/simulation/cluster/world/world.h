@@ -12,7 +12,6 @@
 #ifndef TESTS_SIMULATION_CLUSTER_WORLD_WORLD_H
 #define TESTS_SIMULATION_CLUSTER_WORLD_WORLD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -20,10 +19,10 @@
 
 enum {
     WORLD_NODES_MAX = 5, /* ids 1 to 5; 0: no node, the world itself */
-    WORLD_CLIENTS_MAX = 64,
-    WORLD_MS = 1000, /* time is in microseconds since the run began */
-    WORLD_SECOND = 1000 * WORLD_MS
+    WORLD_CLIENTS_MAX = 64
 };
+constexpr int WORLD_MS = 1000; /* time is in microseconds since the run began */
+constexpr int WORLD_SECOND = 1000 * WORLD_MS;
 
 struct world_config {
     uint64_t seed;
@@ -82,7 +81,7 @@ uint64_t world_hash(void);
 
 /* Reports an error with the seed and the end of the trace, and ends the process. May be called from
  * anywhere, also from within a node. */
-_Noreturn void world_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
+[[noreturn]] void world_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* world_fail() calls this after the end of the trace, to print the options that the caller
  * knows. */
 void world_set_epilogue(void (*print)(void *ctx), void *ctx);

@@ -7,7 +7,6 @@
 #ifndef TESTS_SIMULATION_RAFTLOG_MODEL_MODEL_H
 #define TESTS_SIMULATION_RAFTLOG_MODEL_MODEL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { NODES = 6, ENTRIES = 250, RECORDS = 100, MESSAGES = 24, MESSAGE_ENTRIES = 4, TERMS = 500 };

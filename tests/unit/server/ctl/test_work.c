@@ -351,7 +351,7 @@ Test(lines, valid_control_lines)
         cr_assert(span_equal(control.metadata, span_from_cstr(cases[i].metadata)));
     }
     cr_assert_eq(control_of("PREFIX load 2.5").load, 2.5);
-    cr_assert_eq(control_of("PREFIX load 1000000001").load, LINES_LOAD_MAX);
+    cr_assert_eq(control_of("PREFIX load 1000000001").load, (double)LINES_LOAD_MAX);
 }
 
 Test(lines, malformed_control_lines)

@@ -81,8 +81,8 @@ Test(driver, proposes_nothing_to_a_closed_log)
 
 static const struct raftlog_events *log_events;
 
-__typeof__(raftlog_open) __wrap_raftlog_open;
-__typeof__(raftlog_cluster_identity) __wrap_raftlog_cluster_identity;
+typeof(raftlog_open) __wrap_raftlog_open;
+typeof(raftlog_cluster_identity) __wrap_raftlog_cluster_identity;
 
 enum raftlog_error __wrap_raftlog_open(struct raftlog **log,
                                        const struct raftlog_options *options,
@@ -143,7 +143,7 @@ Test(driver, ends_at_a_snapshot_with_a_higher_level, .exit_code = 78)
 
 static uint64_t log_term;
 
-__typeof__(raftlog_stats) __wrap_raftlog_stats;
+typeof(raftlog_stats) __wrap_raftlog_stats;
 
 void __wrap_raftlog_stats(const struct raftlog *log, struct raftlog_stats *stats)
 {

@@ -22,10 +22,10 @@ static int64_t now_us, billed_us;
 static bool defers_forever = true; /* so that a slow machine does not change the order */
 static char decided[16];           /* the offsets that the coordinator has got, as digits */
 
-__typeof__(coordinator_request) __wrap_coordinator_request;
-__typeof__(raftlog_stats) __wrap_raftlog_stats;
-__typeof__(clock_gettime) __wrap_clock_gettime;
-__typeof__(quota_meter_charge) __wrap_quota_meter_charge;
+typeof(coordinator_request) __wrap_coordinator_request;
+typeof(raftlog_stats) __wrap_raftlog_stats;
+typeof(clock_gettime) __wrap_clock_gettime;
+typeof(quota_meter_charge) __wrap_quota_meter_charge;
 
 void __wrap_coordinator_request(struct coordinator *target, struct request *req, int64_t now_ms)
 {

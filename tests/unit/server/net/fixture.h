@@ -3,7 +3,6 @@
 #ifndef TESTS_UNIT_SERVER_NET_FIXTURE_H
 #define TESTS_UNIT_SERVER_NET_FIXTURE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

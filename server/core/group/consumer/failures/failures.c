@@ -11,7 +11,7 @@
 
 enum { SWEEP_MS = 500 };
 
-_Static_assert(LIMIT_FAILURE_REPORT_MS > 2 * LIMIT_HOLD_MS, "a report outlasts a long poll");
+static_assert(LIMIT_FAILURE_REPORT_MS > 2 * LIMIT_HOLD_MS, "a report outlasts a long poll");
 
 /* A collision would only make two shards share a report. */
 static uint64_t key_of(uint64_t topic, int32_t partition)

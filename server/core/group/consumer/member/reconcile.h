@@ -18,7 +18,6 @@
 #ifndef SERVER_CORE_GROUP_CONSUMER_MEMBER_RECONCILE_H
 #define SERVER_CORE_GROUP_CONSUMER_MEMBER_RECONCILE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/arena.h"

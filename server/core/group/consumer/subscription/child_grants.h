@@ -4,7 +4,6 @@
 #ifndef SERVER_CORE_GROUP_CONSUMER_SUBSCRIPTION_CHILD_GRANTS_H
 #define SERVER_CORE_GROUP_CONSUMER_SUBSCRIPTION_CHILD_GRANTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/arena.h"

@@ -186,7 +186,7 @@ static struct subscription_class topics_of(struct subscriptions_cursor *cursor,
 static struct span bytes_of(const struct subscription_class *class)
 {
     return span_of((const uint8_t *)class->topics,
-                   (size_t) class->topics_count * sizeof *class->topics);
+                   (size_t)class->topics_count * sizeof *class->topics);
 }
 
 static bool has_topics(const void *item, const void *key)
@@ -270,7 +270,7 @@ static struct assignor_subscription subscription_of(const struct job_subscriptio
                                                     const struct subscription_class *class,
                                                     struct arena *arena)
 {
-    int32_t *topics = arena_alloc(arena, (size_t) class->topics_count * sizeof *topics);
+    int32_t *topics = arena_alloc(arena, (size_t)class->topics_count * sizeof *topics);
     int32_t at = 0;
     for (int32_t i = 0; i < class->topics_count; i++) {
         at =

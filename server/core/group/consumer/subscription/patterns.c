@@ -180,8 +180,8 @@ void patterns_computed(struct coordinator *c, struct group_runtime *runtime, str
 }
 
 /* The records of all patterns fit into one entry. An id takes ten bytes at most. */
-_Static_assert(LIMIT_PATTERNS *LIMIT_REGEX_BYTES + LIMIT_PATTERN_TOPICS * 10 < LIMIT_PROPOSAL_BYTES,
-               "a record of matches fits into one entry");
+static_assert(LIMIT_PATTERNS * LIMIT_REGEX_BYTES + LIMIT_PATTERN_TOPICS * 10 < LIMIT_PROPOSAL_BYTES,
+              "a record of matches fits into one entry");
 
 /* Encodes the matches from the first difference on. New topics have the highest ids, so this is
  * short even if the regex matches all topics. Returns false if nothing has changed. */

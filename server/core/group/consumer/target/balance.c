@@ -6,7 +6,7 @@
 
 #define WEIGHTED SPAN_LITERAL("weighted")
 
-_Static_assert((int)LIMIT_CAPACITY <= (int)ASSIGNOR_CAPACITY, "the assignor takes any capacity");
+static_assert((int)LIMIT_CAPACITY <= (int)ASSIGNOR_CAPACITY, "the assignor takes any capacity");
 
 /* ---- Rounds ---- */
 

@@ -8,7 +8,6 @@
 #ifndef SERVER_CORE_GROUP_CONSUMER_TARGET_JOB_H
 #define SERVER_CORE_GROUP_CONSUMER_TARGET_JOB_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/base/arena.h"

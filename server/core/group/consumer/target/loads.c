@@ -6,7 +6,7 @@
 #include "server/core/limits.h"
 #include "server/core/state/topic/lineage.h"
 
-_Static_assert(LIMIT_LOAD_MEMORY_MS < LIMIT_SHARD_REST_MS, "a new shard inherits no load");
+static_assert(LIMIT_LOAD_MEMORY_MS < LIMIT_SHARD_REST_MS, "a new shard inherits no load");
 
 /* ---- The limit ---- */
 

@@ -4,9 +4,9 @@
 #include "server/core/containers/repeated.h"
 #include "server/core/limits.h"
 
-_Static_assert((int)REPEATED_NAME_BYTES >= LIMIT_TOPIC_NAME_BYTES &&
-                   (int)REPEATED_NAME_BYTES >= LIMIT_USER_NAME_BYTES,
-               "all valid names are compared");
+static_assert((int)REPEATED_NAME_BYTES >= LIMIT_TOPIC_NAME_BYTES &&
+                  (int)REPEATED_NAME_BYTES >= LIMIT_USER_NAME_BYTES,
+              "all valid names are compared");
 
 Test(repeated, a_name_that_is_too_long_repeats_no_other)
 {
