@@ -34,13 +34,7 @@ jobs:
       - name: Check that the tag is the version of deploy/release/set-version
         if: github.ref_type == 'tag'
         run: grep -F "project(roster VERSION ${GITHUB_REF_NAME#v} " CMakeLists.txt
-      - uses: actions/setup-go@v5
-        with:
-          go-version: "1.26"
-          cache: false
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 24
+      - uses: ./.github/actions/tools
       - run: deploy/package --release --out .build/files ${{ inputs.allow_outdated && '--allow-outdated' || '' }}
       - run: deploy/need python3-pytest python3-pytest-xdist python3-prometheus-client
       - run: /usr/bin/pytest -m slow tests/compatibility/test_architectures.py
@@ -139,7 +133,7 @@ jobs:
       - *download
       - uses: actions/setup-node@v4
         with:
-          node-version: 24 # the first whose npm has trusted publishing
+          node-version: 26
       - run: deploy/release/publish .build/files --step node ${{ vars.PUBLISH_OPTIONS }}
 
   java:
@@ -152,7 +146,7 @@ jobs:
       - *install
       - *checkout
       - *download
-      - run: deploy/need default-jdk-headless maven
+      - uses: ./.github/actions/tools
       - run: deploy/release/publish .build/files --step java ${{ vars.PUBLISH_OPTIONS }}
         env:
           CENTRAL_USER: ${{ secrets.CENTRAL_USER }}

@@ -15,7 +15,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
-      image: rust:bookworm # Debian 12; the Kafka clients need a current Rust, Go and Node.js
+      image: rust:1.100-bookworm # Debian 12, with the Rust that a Kafka client needs
       options: --init --privileged # tests create namespaces and mounts, and leave orphans to reap
     steps:
       - name: Install git, so that the checkout is a clone
@@ -26,14 +26,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - uses: actions/setup-go@v5
-        with:
-          go-version: "1.26"
-          cache: false
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 24
-      - run: deploy/need default-jdk-headless maven python3-venv
+      - uses: ./.github/actions/tools
       - run: tests/soak/run --minutes 120 ${{ matrix.kind }}
       - uses: actions/upload-artifact@v4
         if: always()

@@ -23,13 +23,7 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0 # the lint compares the tree with release 0.1.0
-      - uses: actions/setup-go@v5
-        with:
-          go-version: "1.26"
-          cache: false
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 24
+      - uses: ./.github/actions/tools
       - run: .ci/run
       - run: deploy/site/build
       - uses: actions/upload-artifact@v4
@@ -38,3 +32,17 @@ jobs:
           name: logs
           path: .build/logs
           include-hidden-files: true
+
+  # Debian has no GCC 16, so the job above compiles everything with clang.
+  gcc:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      image: gcc:16
+      options: --init --privileged
+    steps:
+      - run: git config --system --add safe.directory '*'
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: ROSTER_WERROR=ON deploy/build && tests/run

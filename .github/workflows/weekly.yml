@@ -36,7 +36,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
-      image: rust:bookworm # Debian 12; the Kafka clients need a current Rust, Go and Node.js
+      image: rust:1.100-bookworm # Debian 12, with the Rust that a Kafka client needs
       options: --init --privileged # tests create namespaces and mounts, and leave orphans to reap
       volumes: [/var/tmp] # the overlay mounts of Docker and Buildah do not work on the container's own
     steps:
@@ -48,17 +48,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - uses: actions/setup-go@v5
-        with:
-          go-version: "1.26"
-          cache: false
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 24
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      - run: deploy/need default-jdk-headless maven python3-venv
+      - uses: ./.github/actions/tools
       - id: test
         run: ${{ matrix.command || format('.ci/full --long {0}', matrix.name) }}
         continue-on-error: true
