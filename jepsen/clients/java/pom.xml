@@ -4,8 +4,7 @@
   <artifactId>jepsen-client-java</artifactId>
   <version>1</version>
   <properties>
-    <maven.compiler.source>17</maven.compiler.source>
-    <maven.compiler.target>17</maven.compiler.target>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- Where everything that is built goes; jepsen/clients/pool.py names it. -->
     <output>target</output>

@@ -1,5 +1,5 @@
 module roster.test/differ
 
-go 1.26.0
+go 1.27
 
-require github.com/twmb/franz-go/pkg/kmsg v1.15.2
+require github.com/twmb/franz-go/pkg/kmsg v1.15.3

@@ -14,7 +14,7 @@ from tests.harness.programs import ROOT
 
 pytestmark = pytest.mark.slow  # Debian 12's Go cannot build oasdiff
 
-OASDIFF_VERSION = "1.39.0"
+OASDIFF_VERSION = "1.46.0"
 OASDIFF = ROOT / f".cache/oasdiff-{OASDIFF_VERSION}/oasdiff"
 ACCEPTED = RELEASES / "accepted-breaks.txt"
 
@@ -23,7 +23,7 @@ ACCEPTED = RELEASES / "accepted-breaks.txt"
 def install_oasdiff():
     if OASDIFF.exists():
         return
-    hint = "Cannot build oasdiff. It needs Go 1.26 or later on the PATH."
+    hint = "Cannot build oasdiff. It needs Go 1.27 or later on the PATH."
     assert shutil.which("go"), hint
     status = subprocess.call(
         ["go", "install", f"github.com/oasdiff/oasdiff@v{OASDIFF_VERSION}"],

@@ -1,3 +1,3 @@
 module roster.test/clients/program
 
-go 1.26.0
+go 1.27
