@@ -112,10 +112,9 @@ final class Member extends Thread implements ConsumerRebalanceListener {
   private void copy(ConsumerRecords<String, Long> batch) {
     var membership = consumer.groupMetadata();
     producer.beginTransaction();
-    batch.forEach(
-        r ->
-            producer.send(
-                new ProducerRecord<>(Records.OUTPUT, r.partition(), group.getName(), r.offset())));
+    batch.forEach(r ->
+        producer.send(
+            new ProducerRecord<>(Records.OUTPUT, r.partition(), group.getName(), r.offset())));
     producer.sendOffsetsToTransaction(batch.nextOffsets(), membership);
     if (group.random.nextInt(ABORT_ONE_IN) == 0) {
       producer.abortTransaction();
@@ -133,11 +132,10 @@ final class Member extends Thread implements ConsumerRebalanceListener {
     long operation = journal.nextOperation();
     offsets.forEach((p, next) -> note("commit", p.partition(), next.offset(), operation));
     return () ->
-        offsets.forEach(
-            (p, next) -> {
-              note("committed", p.partition(), next.offset(), operation);
-              group.offsets.put(p, next.offset());
-            });
+        offsets.forEach((p, next) -> {
+          note("committed", p.partition(), next.offset(), operation);
+          group.offsets.put(p, next.offset());
+        });
   }
 
   private void seekToCommitted(Set<TopicPartition> partitions) {

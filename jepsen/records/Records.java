@@ -35,11 +35,10 @@ public final class Records {
   }
 
   public static void main(String[] words) throws Exception {
-    Thread.setDefaultUncaughtExceptionHandler(
-        (thread, error) -> {
-          error.printStackTrace();
-          System.exit(1);
-        });
+    Thread.setDefaultUncaughtExceptionHandler((thread, error) -> {
+      error.printStackTrace();
+      System.exit(1);
+    });
     var records = new Records(words[0], words[1]);
     long seed = Long.parseLong(words[2]);
     List<String> groups = Arrays.asList(words).subList(3, words.length);

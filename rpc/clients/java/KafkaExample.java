@@ -69,17 +69,16 @@ public class KafkaExample {
       if (!buffers.keySet().equals(previous.keySet())) {
         consumer.assign(buffers.keySet());
       }
-      buffers.forEach(
-          (partition, buffer) -> {
-            if (buffer != previous.get(partition)) {
-              consumer.seek(partition, buffer.start());
-            }
-            if (buffer.batches().size() < MAX_BUFFERED) {
-              consumer.resume(List.of(partition));
-            } else {
-              consumer.pause(List.of(partition));
-            }
-          });
+      buffers.forEach((partition, buffer) -> {
+        if (buffer != previous.get(partition)) {
+          consumer.seek(partition, buffer.start());
+        }
+        if (buffer.batches().size() < MAX_BUFFERED) {
+          consumer.resume(List.of(partition));
+        } else {
+          consumer.pause(List.of(partition));
+        }
+      });
       if (buffers.isEmpty()) {
         Thread.sleep(POLL_MS);
         continue;
@@ -103,15 +102,14 @@ public class KafkaExample {
     var consumer =
         new KafkaConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer());
     var fetcher =
-        new Thread(
-            () -> {
-              try {
-                fetch(consumer);
-              } catch (Throwable error) {
-                error.printStackTrace();
-                Runtime.getRuntime().halt(1); // The watchdog frees the shards.
-              }
-            });
+        new Thread(() -> {
+          try {
+            fetch(consumer);
+          } catch (Throwable error) {
+            error.printStackTrace();
+            Runtime.getRuntime().halt(1); // The watchdog frees the shards.
+          }
+        });
     fetcher.setDaemon(true);
     fetcher.start();
     var start = args.length > 4 ? args[4] : "earliest";

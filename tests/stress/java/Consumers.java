@@ -54,13 +54,12 @@ public class Consumers {
 
   public static void main(String[] arguments) {
     new Scanner(System.in)
-        .forEachRemaining(
-            name -> {
-              if (running.remove(name) == null) {
-                running.put(name, true);
-                new Thread(() -> consume(arguments, name)).start();
-              }
-            });
+        .forEachRemaining(name -> {
+          if (running.remove(name) == null) {
+            running.put(name, true);
+            new Thread(() -> consume(arguments, name)).start();
+          }
+        });
     System.exit(0);
   }
 }

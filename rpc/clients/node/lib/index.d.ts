@@ -286,8 +286,10 @@ export interface Shard {
 }
 
 /** A shard that is planned to move here. Another worker still owns it, so only read. */
-export interface IncomingShard
-  extends Pick<Shard, 'id' | 'topic' | 'name' | 'cursor' | 'startTimestampMs'> {
+export interface IncomingShard extends Pick<
+  Shard,
+  'id' | 'topic' | 'name' | 'cursor' | 'startTimestampMs'
+> {
   /** As committed when the shard was announced. The work may begin at a later offset. */
   readonly offset: number;
   readonly text: string;

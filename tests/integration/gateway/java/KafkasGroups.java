@@ -22,11 +22,10 @@ public class KafkasGroups {
   static Producer<String, String> producer;
 
   public static void main(String[] words) throws Exception {
-    Thread.setDefaultUncaughtExceptionHandler(
-        (thread, error) -> {
-          error.printStackTrace(System.out);
-          Runtime.getRuntime().halt(1);
-        });
+    Thread.setDefaultUncaughtExceptionHandler((thread, error) -> {
+      error.printStackTrace(System.out);
+      Runtime.getRuntime().halt(1);
+    });
     topic = words[1];
     for (String word : List.of(words).subList(2, words.length)) {
       SETTINGS.put(word.split("=", 2)[0], word.split("=", 2)[1]);

@@ -24,15 +24,14 @@ public class WordCount {
         .mapValues(count -> count.toString())
         .to(words[1]);
     KafkaStreams streams = new KafkaStreams(builder.build(), settings);
-    streams.setStateListener(
-        (state, before) ->
-            System.out.println(
-                state
-                    + " with "
-                    + streams.metadataForLocalThreads().stream()
-                        .mapToInt(t -> t.activeTasks().size())
-                        .sum()
-                    + " tasks"));
+    streams.setStateListener((state, before) ->
+        System.out.println(
+            state
+                + " with "
+                + streams.metadataForLocalThreads().stream()
+                    .mapToInt(t -> t.activeTasks().size())
+                    .sum()
+                + " tasks"));
     streams.start();
   }
 }

@@ -11,11 +11,10 @@ public class Exit {
     Worker.builder(node.client(), "crew")
         .topics("bots")
         .sessionTimeout(Duration.ofMinutes(5))
-        .work(
-            shard -> {
-              node.close();
-              System.exit(0);
-            })
+        .work(shard -> {
+          node.close();
+          System.exit(0);
+        })
         .build()
         .run();
   }

@@ -65,11 +65,10 @@ final class Dialer {
           var target = new InetSocketAddress(targets.get(attempt % targets.size()), port);
           var socket = new Socket(Proxy.NO_PROXY);
           sockets.add(socket);
-          results.submit(
-              () -> {
-                socket.connect(target, timeoutMs);
-                return attempt;
-              });
+          results.submit(() -> {
+            socket.connect(target, timeoutMs);
+            return attempt;
+          });
         }
         var result = results.poll(ATTEMPT_DELAY_MS, MILLISECONDS);
         if (result == null) {

@@ -120,10 +120,9 @@ final class Events {
     lastCallback =
         lastCallback
             .thenRunAsync(callback, task -> threads.spawn("callback", task))
-            .exceptionally(
-                error -> {
-                  warn("a callback failed", error.getCause());
-                  return null;
-                });
+            .exceptionally(error -> {
+              warn("a callback failed", error.getCause());
+              return null;
+            });
   }
 }

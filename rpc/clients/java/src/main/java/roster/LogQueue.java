@@ -29,11 +29,10 @@ final class LogQueue {
   /** Queues a line for the {@link Log}. The cause may be null. */
   void log(Level level, String message, Throwable cause) {
     var time = Instant.now();
-    add(
-        () -> {
-          Log.awaitRoom();
-          Log.write(level, message, cause, time);
-        });
+    add(() -> {
+      Log.awaitRoom();
+      Log.write(level, message, cause, time);
+    });
   }
 
   synchronized void add(Runnable line) {

@@ -104,11 +104,10 @@ class ClientTest extends ServerFixture {
 
   private LinkedBlockingQueue<Map<String, Owner>> watchInBackground(Client watcher) {
     var views = new LinkedBlockingQueue<Map<String, Owner>>();
-    background.submit(
-        () -> {
-          watcher.watch(GROUP, views::add);
-          return null;
-        });
+    background.submit(() -> {
+      watcher.watch(GROUP, views::add);
+      return null;
+    });
     return views;
   }
 }

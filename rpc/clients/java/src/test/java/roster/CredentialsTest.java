@@ -53,10 +53,9 @@ class CredentialsTest {
     var authenticator = new Authenticator(Map.of(), () -> provider.get().call());
     assertEquals("Bearer first", authenticator.authorization(WAIT_MS));
 
-    provider.set(
-        () -> {
-          throw new IOException("the vault is sealed");
-        });
+    provider.set(() -> {
+      throw new IOException("the vault is sealed");
+    });
     assertEquals("Bearer first", authenticator.authorization(WAIT_MS));
     provider.set(() -> null);
     assertEquals("Bearer first", authenticator.authorization(WAIT_MS));

@@ -214,10 +214,9 @@ class HoldTest extends ServerFixture {
   void holdIsGrantedDuringABackoffAndIsNoSuccessOfTheWork() throws Exception {
     var worker =
         start(
-            worker(
-                shard -> {
-                  throw new IOException("a test");
-                }));
+            worker(shard -> {
+              throw new IOException("a test");
+            }));
     await(() -> worker.status().failureCount() > 0);
 
     try (var hold = worker.hold(ALICE)) {

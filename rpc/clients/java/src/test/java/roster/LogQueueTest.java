@@ -20,11 +20,10 @@ class LogQueueTest {
   private void addWhileBlocked(int count) throws InterruptedException {
     var unblocked = new CompletableFuture<Void>();
     for (int i = 0; i < count; i++) {
-      queue.add(
-          () -> {
-            unblocked.join();
-            writtenCount.incrementAndGet();
-          });
+      queue.add(() -> {
+        unblocked.join();
+        writtenCount.incrementAndGet();
+      });
     }
     queue.flush(); // It gives up.
     unblocked.complete(null);
@@ -66,10 +65,9 @@ class LogQueueTest {
 
   @Test
   void failingHandlerLosesOnlyItsLine() throws InterruptedException {
-    queue.add(
-        () -> {
-          throw new IllegalStateException("the handler fails");
-        });
+    queue.add(() -> {
+      throw new IllegalStateException("the handler fails");
+    });
 
     awaitNextLine();
   }

@@ -22,16 +22,15 @@ class ShardTest extends ServerFixture {
             .withTimestamp(Instant.ofEpochMilli(1700));
     var starts = new LinkedBlockingQueue<Position>();
     start(
-        worker(
-            shard -> {
-              var start = new Position(shard.offset(), shard.text(), shard.timestamp());
-              shard.flush(); // Nothing is saved yet.
-              shard.save(position);
-              shard.reportLoad(1.5);
-              shard.flush();
-              starts.add(start);
-              idle(shard);
-            }));
+        worker(shard -> {
+          var start = new Position(shard.offset(), shard.text(), shard.timestamp());
+          shard.flush(); // Nothing is saved yet.
+          shard.save(position);
+          shard.reportLoad(1.5);
+          shard.flush();
+          starts.add(start);
+          idle(shard);
+        }));
     assertEquals(Position.of(0), starts.take());
 
     node.expire(client.owner(GROUP, ALICE).orElseThrow().memberId());
@@ -52,11 +51,10 @@ class ShardTest extends ServerFixture {
     var started = new CompletableFuture<Shard>();
     var mayReturn = new CountDownLatch(1);
     start(
-        worker(
-            shard -> {
-              started.complete(shard);
-              mayReturn.await();
-            }));
+        worker(shard -> {
+          started.complete(shard);
+          mayReturn.await();
+        }));
     var shard = started.get();
     try {
       shard.save(5);

@@ -113,11 +113,10 @@ class StreamTest extends ServerFixture {
     for (var shard : chain(10)) {
       assertEquals(shard.name(), started.take());
     }
-    await(
-        () -> {
-          System.gc();
-          return finished.stream().allMatch(reference -> reference.refersTo(null));
-        });
+    await(() -> {
+      System.gc();
+      return finished.stream().allMatch(reference -> reference.refersTo(null));
+    });
   }
 
   private SyncResult syncTo(List<StreamShard> listing) {

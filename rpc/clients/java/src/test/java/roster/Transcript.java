@@ -11,11 +11,10 @@ final class Transcript implements AutoCloseable {
 
   Transcript() {
     LogQueue.SHARED.flush(); // An earlier test's lines do not belong here.
-    logger.setFilter(
-        entry -> {
-          add(new SimpleFormatter().format(entry));
-          return true;
-        });
+    logger.setFilter(entry -> {
+      add(new SimpleFormatter().format(entry));
+      return true;
+    });
   }
 
   void add(String line) {

@@ -130,10 +130,9 @@ class WorkerTest extends ServerFixture {
 
   @Test
   void failingWorkIsRestartedAfterABackoff() throws Exception {
-    assertRestartedAfterBackoff(
-        shard -> {
-          throw new IOException("a test");
-        });
+    assertRestartedAfterBackoff(shard -> {
+      throw new IOException("a test");
+    });
   }
 
   @Test

@@ -66,12 +66,11 @@ public class Client implements ConsumerRebalanceListener {
     if (args.containsKey("metadata_ms")) {
       config.put("metadata.max.age.ms", args.get("metadata_ms"));
     }
-    args.forEach(
-        (name, value) -> {
-          if (name.startsWith("set.")) {
-            config.put(name.substring("set.".length()), value);
-          }
-        });
+    args.forEach((name, value) -> {
+      if (name.startsWith("set.")) {
+        config.put(name.substring("set.".length()), value);
+      }
+    });
     consumer = new KafkaConsumer<>(config);
     if (args.containsKey("pattern")) {
       subscribe(args.get("pattern"), isNew);
@@ -200,11 +199,10 @@ public class Client implements ConsumerRebalanceListener {
       switch (event) {
         case "committed" -> {
           Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
-          rest.forEach(
-              word ->
-                  offsets.put(
-                      place(word.split("=")[0]),
-                      new OffsetAndMetadata(Long.parseLong(word.split("=")[1]))));
+          rest.forEach(word ->
+              offsets.put(
+                  place(word.split("=")[0]),
+                  new OffsetAndMetadata(Long.parseLong(word.split("=")[1]))));
           fields.append(",\"offsets\":").append(offsets(offsets));
           consumer.commitSync(offsets);
           fields.append(identity());
@@ -293,9 +291,8 @@ public class Client implements ConsumerRebalanceListener {
 
   private static String offsets(Map<TopicPartition, OffsetAndMetadata> offsets) {
     return offsets.entrySet().stream()
-        .map(
-            e ->
-                quote(name(e.getKey())) + ":" + (e.getValue() == null ? -1 : e.getValue().offset()))
+        .map(e ->
+            quote(name(e.getKey())) + ":" + (e.getValue() == null ? -1 : e.getValue().offset()))
         .collect(Collectors.joining(",", "{", "}"));
   }
 

@@ -24,12 +24,11 @@ public class Transact {
     Map<String, Object> config = new HashMap<>();
     config.put("bootstrap.servers", args.get("bootstrap"));
     config.put("transactional.id", name);
-    args.forEach(
-        (key, value) -> {
-          if (key.startsWith("set.")) {
-            config.put(key.substring("set.".length()), value);
-          }
-        });
+    args.forEach((key, value) -> {
+      if (key.startsWith("set.")) {
+        config.put(key.substring("set.".length()), value);
+      }
+    });
     var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer());
     producer.initTransactions();
     for (long number = 0; ; number++) {
