@@ -72,6 +72,18 @@ static bool waits_for_ancestor(const struct health *health,
     return gets_grants(health, group, topic->id);
 }
 
+/* A stall is either inferred by the health monitor, or reported by the worker. */
+static bool is_stalled(const struct health *health,
+                       const struct group_slot *slot,
+                       const struct topic *topic,
+                       int32_t partition)
+{
+    const struct group *group = slot->committed;
+    const struct shard_track *track = check_track_of(health, group->id, topic->id, partition);
+    bool is_inferred = track != NULL && (track->is_stalled || track->has_silent_owner);
+    return is_inferred || shard_view_stall(slot, topic->id, partition).is_stalled;
+}
+
 enum shard_status shard_status_of(const struct health *health,
                                   const struct group_slot *slot,
                                   const struct topic *topic,
@@ -121,10 +133,7 @@ enum shard_status shard_status_of(const struct health *health,
         return SHARD_STATUS_UNOWNED;
     }
 
-    /* A stall is either inferred by the health monitor, or reported by the worker. */
-    const struct shard_track *track = check_track_of(health, group->id, topic->id, partition);
-    bool is_inferred = track != NULL && (track->is_stalled || track->has_silent_owner);
-    if (is_inferred || shard_view_stall(slot, topic->id, partition).is_stalled) {
+    if (is_stalled(health, slot, topic, partition)) {
         return SHARD_STATUS_STALLED;
     }
     return SHARD_STATUS_RUNNING;
