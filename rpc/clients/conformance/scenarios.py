@@ -236,10 +236,13 @@ def discard(harness):
     }
 
     def intercept(call):
+        # An abandoned heartbeat may learn of an assignment that this response does not have yet.
+        prepare = dict(announced)
         response = call.forward()
         for shard in response.body.get("shards", ()):
             announced.pop(shard, None)
-        response.body["prepare"] = dict(announced)
+            prepare.pop(shard, None)
+        response.body["prepare"] = prepare
         return response
 
     def await_discarded(*names):
