@@ -324,7 +324,12 @@ def test_a_python_worker(published, machine):
 
 
 def test_a_node_worker(published, machine):
-    machine.install("npm")
+    # Debian 12's is too old.
+    node, npm = (os.path.realpath(shutil.which(program)) for program in ("node", "npm"))
+    shutil.copy(node, machine.root / "usr/local/bin")
+    shutil.copytree(os.path.dirname(os.path.dirname(npm)), machine.root / "usr/local/npm")
+    machine.run("ln -s /usr/local/npm/bin/npm-cli.js /usr/local/bin/npm")
+    machine.install("libatomic1")
     shutil.copy("rpc/clients/node/example.mjs", machine.home)
     machine.run(f"npm_config_registry={published.npm_url} {from_notes(published, 'Node')}")
     check_worker(machine, "node example.mjs")
