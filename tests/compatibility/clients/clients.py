@@ -475,7 +475,7 @@ def _mark(client):
     """A digest of the client's files and of the commands that install it."""
     digest = hashlib.sha256(repr(client.steps).encode())
     if any(str(pins.MAKE_VENV) in command for _, command in client.steps):
-        digest.update((HERE.parents[2] / ".python-version").read_bytes())
+        digest.update((HERE.parents[1] / "pins/.python-version").read_bytes())
     for folder in (HERE / client.place().name, *(HERE / shared for shared in _shared(client))):
         for path in sorted(folder.rglob("*")):
             if path.is_file() and "__pycache__" not in path.parts:
