@@ -46,10 +46,10 @@ install_for() { # PRESET OPTION...
 
 # Prints the paths within the build that the selected tests have in their commands or environments.
 # ctest's own listing omits the command of a test whose program is not built yet. So this reads the
-# files that CMake writes for ctest, in which a test's lines contain ([=[NAME]=].
+# files that CMake writes for ctest, in which a test's lines contain ("NAME", or ([=[NAME]=] in 3.25.
 paths_used_by() { # PRESET OPTION...
     local build=$PWD/.build/$1
-    test_names "$@" | sed 's/.*/([=[&]=]/' |
+    test_names "$@" | sed 's/.*/("&"\n([=[&]=]/' |
         grep -rhF --include=CTestTestfile.cmake -f - "$build" |
         grep -o "$build/[^\";, ]*" | sed "s|^$build/||" | sort -u
 }

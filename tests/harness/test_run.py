@@ -121,6 +121,19 @@ def test_a_failed_build_ends_the_run(run, tmp_path):
     assert (status, lines[-1]) == (1, "FAILED (build_programs): no test results.")
 
 
+def test_a_selection_builds_only_what_its_tests_use(run, tmp_path):
+    tests = """
+    foreach(name used unused)
+        add_custom_command(OUTPUT ${name} COMMAND touch ${name})
+        add_custom_target(make_${name} DEPENDS ${name})
+        test(has.${name} unit test -e ${PROJECT_BINARY_DIR}/${name})
+    endforeach()
+    """
+    status, _ = run("has.used", tests=tests)
+    assert status == 0
+    assert not (tmp_path / ".build/dev/unused").exists()
+
+
 def test_a_selection_must_match(run):
     assert run("nothing") == (2, [])
 
