@@ -27,9 +27,10 @@ SHORT_SESSION_MS = 4000
 
 
 def libraries_of(*programs):
-    """The shared libraries that they need, with the loader."""
+    """The shared libraries that they need, with the loader and its list of where they are."""
     listing = subprocess.run(["ldd", *programs], capture_output=True, text=True).stdout
-    return set(re.findall(r"(/\S+) \(0x", listing))
+    found = re.findall(r"(/\S+) \(0x", listing)
+    return {"/etc/ld.so.cache", *map(os.path.normpath, found)}
 
 
 def runtime_of(project):
