@@ -141,12 +141,13 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 300 # it waits for Maven Central twice
     environment: release
-    container: *debian
+    container:
+      image: maven:3.10-eclipse-temurin-25 # so that no third party's action runs beside the key
+      options: --init
     steps:
       - *install
       - *checkout
       - *download
-      - uses: ./.github/actions/tools
       - run: deploy/release/publish .build/files --step java ${{ vars.PUBLISH_OPTIONS }}
         env:
           CENTRAL_USER: ${{ secrets.CENTRAL_USER }}
