@@ -9,16 +9,21 @@ fi
 
 is_debian() { grep -qs "^$1\." /etc/debian_version; }
 
+find_compiler() {
+    local compiler version
+    for compiler in gcc gcc-16; do
+        version=$($compiler -dumpversion 2>/dev/null) || continue
+        if [ "${version%%.*}" -ge 16 ]; then
+            echo $compiler
+            return
+        fi
+    done
+    echo clang-22 # Debian 12 and 13 have it, but no GCC 16
+}
+
+export CC=${CC:-$(find_compiler)}
 build_tools=(cmake ninja-build pkg-config)
-if [ -z "${CC-}" ]; then
-    gcc_version=$(gcc -dumpversion 2>/dev/null) || gcc_version=0
-    if [ "${gcc_version%%.*}" -ge 16 ]; then
-        export CC=gcc
-    else
-        export CC=clang-22 # Debian 12 and 13 have it, but no GCC 16
-        build_tools+=(clang-22)
-    fi
-fi
+[ "$CC" != clang-22 ] || build_tools+=(clang-22)
 build_libraries=(libc6-dev libuv1-dev liblz4-dev libssl-dev libpcre2-dev libjansson-dev libcjose-dev
     libcurl4-openssl-dev libyaml-dev libcsv-dev)
 if is_debian 12; then

@@ -5,7 +5,7 @@
 dev=$PWD/.build/dev
 shipped=$PWD/.build/shipped
 
-[ "$CC" != clang-22 ] || build_tools+=(libclang-rt-22-dev) # its sanitizers
+[ "$CC" != clang-22 ] || build_tools+=(libclang-rt-22-dev llvm-22) # its sanitizers and symbolizer
 deploy/need "${build_tools[@]}" "${build_libraries[@]}" libcriterion-dev curl procps iproute2 strace \
     gcc git libfaketime tzdata python3 python3-{pytest,pytest-xdist,jsonschema,prometheus-client} \
     python3-{gevent,hypothesis,kafka,confluent-kafka,pyflakes}
