@@ -26,7 +26,7 @@ package_python() { # DIRECTORY
 }
 
 package_node() { # DIRECTORY
-    command -v npm >/dev/null || "$root/deploy/need" npm
+    hash npm || reject "Install Node.js 26, and put it on the PATH."
     npm pack --loglevel=warn --pack-destination "$made" "$1"
 }
 

@@ -7,7 +7,7 @@ runs under callgrind, which counts its instructions, then with an allocator that
 allocations. Its own log says how many batches and bytes it gave to the replicated log. cost.json
 has what each may cost. A start counts the instructions for each offset that it loads from the log,
 or from a snapshot. A commit on three nodes counts their system calls, under strace. The numbers
-hold for clang 22, which also compiles the releases.
+hold for clang 22, with which the workflow compiles a release.
 
 Exit status 1: something costs more. If a change is worth its price, write the new numbers there.
 """
