@@ -29,6 +29,28 @@ class UpgradeTest(LifecycleTest):
         metadata = self.random.randbytes(FILLER_BYTES // 2).hex()
         self.assertEqual(self.commit("filler", {JOB: (1, -1, metadata)}), {0})
 
+    def check_same_state(self):
+        """All nodes catch up, and have the same state at one index. Workers may keep writing, and a
+        follower learns of a commit with the next entry, so they need not be there at once."""
+        cluster = self.cluster
+        hashes = {node: {} for node in cluster.alive()}  # {node: {index: hash}}
+
+        def common_indexes(lowest):
+            for node, by_index in hashes.items():
+                status = base.status(cluster, node)
+                if status["rejoining"] == "0" and int(status["index"]) >= lowest:
+                    by_index[status["index"]] = status["state_hash"]
+            return set.intersection(*map(set, hashes.values()))
+
+        with self.load.paused:
+            cluster.wait_agreed()
+            furthest = max(int(base.status(cluster, node)["index"]) for node in hashes)
+            indexes = self.wait(
+                lambda: common_indexes(furthest), 20, "the nodes do not pass the same index"
+            )
+        for index in indexes:
+            self.assertEqual(len({by_index[index] for by_index in hashes.values()}), 1, index)
+
     def catch_up_as(self, binary, node, *, loses_disk):
         """The node misses several messages' worth of entries, and must get them from the leader."""
         self.assertEqual(self.cluster.kill(node, signal.SIGTERM), 0)
@@ -37,8 +59,7 @@ class UpgradeTest(LifecycleTest):
         for _ in range(3 * MESSAGE_BYTES // FILLER_BYTES):
             self.fill()
         self.run_as(binary, node)
-        with self.load.paused:
-            self.assertEqual(len(set(base.settled(self.cluster).values())), 1)
+        self.check_same_state()
 
     def levels(self):
         return json.loads(self.ctl("upgrade", "status", "-o", "json"))
@@ -100,8 +121,7 @@ class UpgradeTest(LifecycleTest):
         )
         for node in self.cluster.ids:
             self.save_as_worker(node)
-        with self.load.paused:
-            self.assertEqual(len(set(base.settled(self.cluster).values())), 1)
+        self.check_same_state()
         self.wait_healthy()
 
     def wait_healthy(self):
