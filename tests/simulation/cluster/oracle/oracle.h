@@ -117,6 +117,10 @@ void oracle_assignment_text(char text[2 * TEXT], struct span assignment);
 void oracle_assigned(struct sim *sim, const char *text);
 void oracle_record_generation(struct sim *sim, const struct group *group);
 void oracle_record_downgrade(struct sim *sim, const struct group *group);
+/* The log is about to remove these members from the group. */
+void oracle_record_removal(struct sim *sim,
+                           const struct group *group,
+                           const struct record_members_removed *removed);
 void oracle_record_assignment(struct sim *sim, const struct group *group);
 void oracle_check_join(struct sim *sim,
                        const struct machine *machine,

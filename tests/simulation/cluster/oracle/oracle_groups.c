@@ -101,6 +101,29 @@ void oracle_record_downgrade(struct sim *sim, const struct group *group)
     dict_set_number(sim->oracle->dict, key, sim->now_ms);
 }
 
+static void removal_key(char key[KEY], const struct group *group, struct span member_id)
+{
+    char id[TEXT];
+    char what[2 * TEXT];
+    oracle_text(id, member_id);
+    snprintf(what, sizeof what, "removed/%s", id);
+    generation_key(key, group, group->generation, what);
+}
+
+void oracle_record_removal(struct sim *sim,
+                           const struct group *group,
+                           const struct record_members_removed *removed)
+{
+    for (int32_t i = 0; i < removed->members_count; i++) {
+        const struct member *member = group_member_by_id(group, removed->members[i]);
+        if (member != NULL) {
+            char key[KEY];
+            removal_key(key, group, member->member_id);
+            dict_set_number(sim->oracle->dict, key, sim->now_ms);
+        }
+    }
+}
+
 void oracle_assignment_text(char text[2 * TEXT], struct span assignment)
 {
     if (assignment.len == 0 || assignment.data[0] == 'A') {
@@ -425,6 +448,23 @@ static bool precedes_downgrade(struct sim *sim,
     return is_older && response->leader.len == 0 && response->members_count == 0;
 }
 
+/* Whether the group has this generation, and had the member in it at some time during the request.
+ * A response may wait in the ready queue while its member is removed. */
+static bool was_member(const struct sim *sim,
+                       const struct group *group,
+                       const struct message *message,
+                       struct span member_id,
+                       int32_t generation)
+{
+    if (group == NULL || group->generation != generation) {
+        return false;
+    }
+    char key[KEY];
+    removal_key(key, group, member_id);
+    return group_find_member(group, member_id) != NULL ||
+           message->started_ms <= dict_number(sim->oracle->dict, key, -1);
+}
+
 void oracle_check_join(struct sim *sim,
                        const struct machine *machine,
                        const struct message *message,
@@ -432,9 +472,7 @@ void oracle_check_join(struct sim *sim,
 {
     const struct join_group_request *request = message->req.body;
     const struct group *group = state_of(machine, request->group_id);
-    const struct member *member =
-        group == NULL ? NULL : group_find_member(group, response->member_id);
-    if (member == NULL || group->generation != response->generation_id) {
+    if (!was_member(sim, group, message, response->member_id, response->generation_id)) {
         sim_fail(sim, "JoinGroup got generation %d, which is not in the state",
                  response->generation_id);
     }
@@ -460,7 +498,8 @@ void oracle_check_join(struct sim *sim,
     if (is_leader) {
         check_list(sim, group, response);
     }
-    if (coordinator_is_leading(machine->core)) {
+    const struct member *member = group_find_member(group, response->member_id);
+    if (member != NULL && coordinator_is_leading(machine->core)) {
         oracle_renew_session(sim, machine, group, member, 0);
     }
     check_order(sim, machine, group, response->generation_id);
@@ -473,9 +512,7 @@ void oracle_check_sync(struct sim *sim,
 {
     const struct sync_group_request *request = message->req.body;
     const struct group *group = state_of(machine, request->group_id);
-    const struct member *member =
-        group == NULL ? NULL : group_find_member(group, request->member_id);
-    if (member == NULL || group->generation != request->generation_id) {
+    if (!was_member(sim, group, message, request->member_id, request->generation_id)) {
         sim_fail(sim, "SyncGroup got a response for generation %d, which is not the group's",
                  request->generation_id);
     }

@@ -287,6 +287,12 @@ static void before_apply(struct sim *sim, void *ctx, const struct record *record
         const struct record_group_created *created = record->body;
         const struct group_slot *slot = state_group(reference(sim), created->name);
         applying->group = slot == NULL ? 0 : slot->committed->id;
+    } else if (record->type == RECORD_MEMBERS_REMOVED) {
+        const struct record_members_removed *removed = record->body;
+        const struct group *group = group_of(sim, applying, removed->group);
+        if (group != NULL) {
+            oracle_record_removal(sim, group, removed);
+        }
     } else if (record->type == RECORD_OFFSETS_EXPIRED) {
         inspect_expired(sim, applying, record->body);
     } else if (record->type == RECORD_SHARDS_GRANTED) {
