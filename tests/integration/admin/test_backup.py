@@ -310,6 +310,25 @@ class Restore(BackupTest):
         self.assertEqual(self.stored("g"), {JOB: 5})
         self.assertEqual(self.classic("g")[0] // LEAP, 100)
 
+    def test_a_node_of_another_cluster_keeps_its_name(self):
+        self.begin(1)
+        self.commit("g", {JOB: 5})
+        path = self.backup()
+        printed = self.about(path)["restore_as"]
+        self.cluster.kill(1)
+        self.cluster.wipe(1)
+        self.run_with({"cluster.id": "fresh"}, 1)
+        self.wait_probe(1)
+
+        command = [ROSTERD, "--config", self.cluster.config(1), "--cluster.id", printed]
+        done = subprocess.run([*command, "--check-config"], capture_output=True, check=False)
+        self.assertEqual(done.returncode, 78, done)
+        self.assertIn(b"begins with fresh.restore1", done.stderr)
+
+        self.run_with({"cluster.id": printed.replace("roster-test", "fresh")}, 1)
+        self.ctl("backup", "restore", path)
+        self.assertEqual(self.stored("g"), {JOB: 5})
+
     def test_old_offsets_get_their_time_again(self):
         self.begin(1)
         row = groups.int32(0) + groups.int64(5) + groups.int64(1000) + groups.string("")
