@@ -14,6 +14,7 @@
  *   partitions and subscribers are co-partitioned. The current assignment is ignored.
  * - If one of several topics with the same subscribers has a lifecycle, `range` divides their
  *   partition numbers instead. Equal numbers then go to one member, whichever are withheld.
+ *   A topic does not count while all of its partitions are withheld.
  * - `uniform`, homogeneous subscriptions: each member gets P div N of all partitions or one more,
  *   with the minimum number of moves. Members that already have the extra partition are the first
  *   to keep it.

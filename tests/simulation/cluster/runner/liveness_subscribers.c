@@ -189,6 +189,17 @@ static bool is_even_by_number(const struct sim *sim, int group)
     return max - min <= 1;
 }
 
+static bool has_work(const struct sim *sim, int group, const struct group *committed, int t)
+{
+    const struct topic *topic = topic_of(sim, t);
+    for (int32_t p = 0; topic != NULL && p < topic->partitions_count; p++) {
+        if (expected_on(sim, group, committed, topic, t, p) > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Applies to groups with homogeneous subscriptions. */
 static const char *missing_balance(const struct sim *sim, int group, const struct group *committed)
 {
@@ -205,10 +216,9 @@ static const char *missing_balance(const struct sim *sim, int group, const struc
         if (wanting != 0 && wanting != there) {
             return NULL;
         }
-        const struct topic *topic = topic_of(sim, t);
-        if (wanting > 0 && topic != NULL && committed != NULL) {
+        if (committed != NULL && has_work(sim, group, committed, t)) {
             wanted_topics++;
-            wants_lifecycle = wants_lifecycle || lineage_has_lifecycle(committed, topic);
+            wants_lifecycle = wants_lifecycle || lineage_has_lifecycle(committed, topic_of(sim, t));
         }
     }
     if (committed == NULL ||

@@ -174,6 +174,19 @@ Test(range, topics_of_unequal_sizes_leave_no_member_idle)
     instance_close(&instance);
 }
 
+Test(range, a_topic_that_is_withheld_entirely_leaves_the_others_to_kafkas_rule)
+{
+    struct instance instance;
+    instance_init(&instance, 2, 3, (int32_t[]){1, 2, 3});
+    instance_subscribe_all(&instance);
+    instance.has_lifecycle = true;
+    instance.withheld[0] = true;
+    instance_solve(&instance, ASSIGNOR_RANGE);
+    cr_assert_eq(owner_of(&instance, 1, 1), 1);
+    cr_assert_eq(owner_of(&instance, 2, 1), 0);
+    instance_close(&instance);
+}
+
 static void expect_equal_numbers_together(const struct instance *instance)
 {
     for (int32_t p = 0; p < instance->partition_count; p++) {
