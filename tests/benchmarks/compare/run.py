@@ -84,7 +84,7 @@ def parse():
 def build(folder):
     CACHE.mkdir(parents=True, exist_ok=True)
     subprocess.run(
-        ["/usr/lib/go/bin/go", "build", "-buildvcs=false", "-o", samples.LOAD, "."],
+        ["go", "build", "-buildvcs=false", "-o", samples.LOAD, "."],
         cwd=HERE / "load",
         check=True,
     )
