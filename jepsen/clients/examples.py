@@ -75,7 +75,7 @@ class Worker:
             node_number = match[1]
             if node_number is None:
                 return ",".join(addresses)
-            return addresses[int(node_number) % len(addresses)]
+            return addresses[(int(node_number) - 1) % len(addresses)]
 
         changes = {r"(?:roster-(\d)|localhost):9092": address, **self.kind.changes}
         return examples.replaced(text, changes)

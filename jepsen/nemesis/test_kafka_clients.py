@@ -77,10 +77,14 @@ class ClientsTest(unittest.TestCase):
 
     def start_workers(self, bootstrap, has_timeouts=False, names=examples.KINDS):
         self.workers = []
-        for name, place in zip(names, self.lab.client_places, strict=False):
-            self.workers.append(examples.Worker(self.lab, name, place, bootstrap, has_timeouts))
-            self.addCleanup(self.workers[-1].stop)
+        for name in names:
+            self.add_worker(name, bootstrap, has_timeouts)
         self.wait_commits(START_S)
+
+    def add_worker(self, name, bootstrap, has_timeouts):
+        place = self.lab.client_places[len(self.workers)]
+        self.workers.append(examples.Worker(self.lab, name, place, bootstrap, has_timeouts))
+        self.addCleanup(self.workers[-1].stop)
 
     def leader(self):
         return self.lab.watch.last_leader
@@ -222,14 +226,36 @@ class WithoutKafka(ClientsTest):
         self.expect_commits(began, RESUME_S)
 
     def test_the_timeouts_of_the_examples_outlast_a_leader_that_vanishes(self):
-        self.start_workers(self.lab.ids, has_timeouts=True)
-        before = self.memberships()
         lost = self.leader()
+        self.start_workers(self.lab.ids, has_timeouts=True, names=PERSISTENT)
+        self.add_worker("platformatic", [*self.others(lost), lost], has_timeouts=True)
+        self.wait_commits(START_S)
+        before = self.memberships()
         began = time.monotonic()
         self.cut_from_peers(lost)
         self.cut(lost, self.lab.client_places)
         self.expect_failover(lost, began, 30)
         self.expect_same_members_after_a_session(before)
+
+    def test_platformatic_does_not_hang_if_its_first_address_vanishes(self):
+        """It can then miss the loss of its coordinator, and would wait for that node's return."""
+        lost = self.leader()
+        self.start_workers([lost, *self.others(lost)], has_timeouts=True, names=["platformatic"])
+        (worker,) = self.workers
+        self.cut_from_peers(lost)
+        self.cut(lost, self.lab.client_places)
+        self.wait(lambda: self.leader() != lost, "no other node leads")
+
+        def progress():
+            with examples.connect(self.lab, self.leader()) as client:
+                return worker.progress(client) or 0
+
+        before = timing.wait_until(progress, RESUME_S, "the new leader has no offsets")
+        self.wait(
+            lambda: worker.process.poll() == 1 or progress() > before,
+            "it neither commits nor asks for a restart",
+            SESSION_S,
+        )
 
     def test_the_doctor_helps_if_the_leader_is_cut_from_the_clients(self):
         """The operator is where the clients are, and so cannot reach the leader either."""
