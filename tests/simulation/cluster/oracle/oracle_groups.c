@@ -449,7 +449,8 @@ static bool precedes_downgrade(struct sim *sim,
 }
 
 /* Whether the group has this generation, and had the member in it at some time during the request.
- * A response may wait in the ready queue while its member is removed. */
+ * A JoinGroup response, which grants no partition, may wait in the ready queue while its member is
+ * removed. */
 static bool was_member(const struct sim *sim,
                        const struct group *group,
                        const struct message *message,
@@ -512,7 +513,9 @@ void oracle_check_sync(struct sim *sim,
 {
     const struct sync_group_request *request = message->req.body;
     const struct group *group = state_of(machine, request->group_id);
-    if (!was_member(sim, group, message, request->member_id, request->generation_id)) {
+    const struct member *member =
+        group == NULL ? NULL : group_find_member(group, request->member_id);
+    if (member == NULL || group->generation != request->generation_id) {
         sim_fail(sim, "SyncGroup got a response for generation %d, which is not the group's",
                  request->generation_id);
     }

@@ -205,6 +205,8 @@ static const char *missing_balance(const struct sim *sim, int group, const struc
 {
     int wanted_topics = 0;
     bool wants_lifecycle = false;
+    int32_t smallest = INT32_MAX;
+    int32_t largest = 0;
     for (int t = 0; t < TOPICS; t++) {
         int wanting = 0;
         int there = 0;
@@ -217,8 +219,11 @@ static const char *missing_balance(const struct sim *sim, int group, const struc
             return NULL;
         }
         if (committed != NULL && has_work(sim, group, committed, t)) {
+            const struct topic *topic = topic_of(sim, t);
             wanted_topics++;
-            wants_lifecycle = wants_lifecycle || lineage_has_lifecycle(committed, topic_of(sim, t));
+            wants_lifecycle = wants_lifecycle || lineage_has_lifecycle(committed, topic);
+            smallest = topic->partitions_count < smallest ? topic->partitions_count : smallest;
+            largest = topic->partitions_count > largest ? topic->partitions_count : largest;
         }
     }
     if (committed == NULL ||
@@ -228,8 +233,9 @@ static const char *missing_balance(const struct sim *sim, int group, const struc
     if (!span_equal(committed->consumer->assignor, SPAN_LITERAL("range"))) {
         return is_even(sim, group, (1 << TOPICS) - 1) ? NULL : "the assignments are not even";
     }
-    /* Where shards wait or are finished, range divides the numbers instead of each topic. */
-    if (wanted_topics > 1 && wants_lifecycle) {
+    /* Where shards wait or are finished, range divides the numbers instead of each topic. For
+     * topics of equal size, the two are the same. */
+    if (wanted_topics > 1 && (wants_lifecycle || smallest == largest)) {
         return is_even_by_number(sim, group) ? NULL : "the numbers are not aligned and even";
     }
     for (int t = 0; t < TOPICS; t++) {
