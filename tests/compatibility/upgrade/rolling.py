@@ -30,8 +30,9 @@ class UpgradeTest(LifecycleTest):
         self.assertEqual(self.commit("filler", {JOB: (1, -1, metadata)}), {0})
 
     def check_same_state(self):
-        """All nodes catch up, and have the same state at one index. Workers may keep writing, and a
-        follower learns of a commit with the next entry, so they need not be there at once."""
+        """All nodes catch up, and have the same state at one index. The previous release's
+        workers never pause, and a follower learns of a commit with the next entry, so the nodes
+        need not be there at once."""
         cluster = self.cluster
         hashes = {node: {} for node in cluster.alive()}  # {node: {index: hash}}
 
@@ -46,7 +47,9 @@ class UpgradeTest(LifecycleTest):
             cluster.wait_agreed()
             furthest = max(int(base.status(cluster, node)["index"]) for node in hashes)
             indexes = self.wait(
-                lambda: common_indexes(furthest), 20, "the nodes do not pass the same index"
+                lambda: common_indexes(furthest),
+                20,
+                lambda: f"the nodes share no index from {furthest} on: {hashes}",
             )
         for index in indexes:
             self.assertEqual(len({by_index[index] for by_index in hashes.values()}), 1, index)
