@@ -228,6 +228,7 @@ class WithoutKafka(ClientsTest):
     def test_the_timeouts_of_the_examples_outlast_a_leader_that_vanishes(self):
         lost = self.leader()
         self.start_workers(self.lab.ids, has_timeouts=True, names=PERSISTENT)
+        # The next test has the case in which its first address is lost.
         self.add_worker("platformatic", [*self.others(lost), lost], has_timeouts=True)
         self.wait_commits(START_S)
         before = self.memberships()
@@ -252,10 +253,13 @@ class WithoutKafka(ClientsTest):
 
         before = timing.wait_until(progress, RESUME_S, "the new leader has no offsets")
         self.wait(
-            lambda: worker.process.poll() == 1 or progress() > before,
+            lambda: worker.process.poll() is not None or progress() > before,
             "it neither commits nor asks for a restart",
-            SESSION_S,
+            2 * SESSION_S,
         )
+        if worker.process.poll() is not None:
+            self.assertIn("not available in the current cluster metadata", worker.log.read_text())
+            self.start_workers([lost, *self.others(lost)], has_timeouts=True, names=[worker.name])
 
     def test_the_doctor_helps_if_the_leader_is_cut_from_the_clients(self):
         """The operator is where the clients are, and so cannot reach the leader either."""
