@@ -187,7 +187,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
     def changes(self, cluster, leader, follower):
         """Returns the new leader."""
         for body, status in (
-            ({"add": [1]}, 200),
+            ({"add": [leader]}, 200),
             ({"add": [4, 5, 6, 7, 8, 9]}, 202),
             ({"remove": [9] * 63}, 200),
             ({"remove": [9] * 64}, 400),

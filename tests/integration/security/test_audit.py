@@ -293,7 +293,9 @@ class Secured(https_api.Case):
         )
         self.as_root("PATCH", "/v1/quotas", {"user": "bob", "request_percentage": 50})
         self.as_root("GET", "/v1/backup")
-        self.as_root("POST", "/v1/cluster/nodes", {"add": [1]})
+        # Adding the leader is done at once, whereas a follower may still be catching up.
+        self.as_root("POST", "/v1/cluster/nodes", {"add": [self.node]})
+        self.assertEqual(self.as_root("POST", "/v1/cluster/nodes", {"add": [9]}).status, 202)
         self.wait(
             lambda: "backup_written" in base.log_text(self.cluster, self.node),
             20,
@@ -329,6 +331,7 @@ class Secured(https_api.Case):
                 ("root", "admin", "quota_changed", "bob", "Success"),
                 ("root", "admin", "GET /v1/backup", "/v1/backup", "Success"),
                 ("root", "admin", "POST /v1/cluster/nodes", "/v1/cluster/nodes", "Success"),
+                ("root", "admin", "POST /v1/cluster/nodes", "/v1/cluster/nodes", "Unknown"),
             }
             - found,
             set(),
