@@ -66,7 +66,7 @@ void mixed_heartbeat(struct coordinator *c, struct group_slot *slot, struct requ
         return;
     }
 
-    consumer_session_touch(c, session, member);
+    consumer_session_renew(c, session, member);
     session_time_heartbeat(session, c->now_ms);
     session->consumer->progress.named_epoch = member->consumer->epoch;
     session->consumer->progress.heartbeat_epoch = member->consumer->epoch;

@@ -50,7 +50,12 @@ static void respond(struct coordinator *c,
         .leader = SPAN_EMPTY,
         .member_id = member->member_id,
     };
-    consumer_session_touch(c, session, member);
+    /* The client waits for its newest join. A late one must not end the extension for that. */
+    if (req->sequence == session->consumer->progress.last_request) {
+        consumer_session_touch(c, session, member);
+    } else {
+        consumer_session_renew(c, session, member);
+    }
     mixed_join_stop_timeout(c, session);
     mixed_join_start_timeout(c, session, member); /* for its SyncGroup */
     join_response(c, req, &result);

@@ -78,7 +78,7 @@ void mixed_sync(struct coordinator *c, struct group_slot *slot, struct request *
         return;
     }
 
-    consumer_session_touch(c, session, member);
+    consumer_session_renew(c, session, member);
     session->consumer->progress.named_epoch = member->consumer->epoch;
     mixed_join_stop_timeout(c, session);
     respond(c, member, req);

@@ -281,5 +281,5 @@ void runtime_renew_session(struct coordinator *c,
 {
     struct member_session *session = session_of(runtime_of(c, slot), member);
     ensure(session != NULL && session->kind == SESSION_MEMBER);
-    session_touch(c, session, member->session_timeout_ms);
+    session_renew(c, session, member->session_timeout_ms);
 }

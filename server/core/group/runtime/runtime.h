@@ -141,7 +141,7 @@ bool runtime_waits_for_removal(struct coordinator *c,
                                struct group_slot *slot,
                                const struct member *member,
                                struct request *req);
-/* Restarts the member's session timeout. */
+/* session_renew() with the member's session timeout. */
 void runtime_renew_session(struct coordinator *c,
                            struct group_slot *slot,
                            const struct member *member);

@@ -169,6 +169,11 @@ void session_fail_requests(struct coordinator *c, struct member_session *session
 void session_touch(struct coordinator *c,
                    struct member_session *session,
                    int32_t session_timeout_ms);
+/* Like session_touch(), but keeps a later deadline. That belongs to another request of the member,
+ * which may still wait for the log. */
+void session_renew(struct coordinator *c,
+                   struct member_session *session,
+                   int32_t session_timeout_ms);
 /* The connection of the delayed request [req] has closed. The client has one session timeout to
  * reconnect. A candidate that cannot know its id is removed at once: R3 (unlearned member ids). */
 void session_disconnected(struct coordinator *c,

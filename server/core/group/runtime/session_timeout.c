@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/runtime/join_request.h"
 #include "server/core/group/runtime/rebalance_cause.h"
@@ -10,16 +11,32 @@
 /* Retry interval for an expired session that cannot be removed yet. */
 enum { RECHECK_MS = 1000 };
 
-void session_touch(struct coordinator *c,
-                   struct member_session *session,
-                   int32_t session_timeout_ms)
+static void record_contact(struct coordinator *c, struct member_session *session, int64_t expiry_ms)
 {
     if (session->is_unconfirmed) {
         session->is_unconfirmed = false;
         session->runtime->members_unconfirmed--;
     }
     session->contact_ms = c->now_ms;
-    deadline_set(&c->deadlines, &session->expiry, c->now_ms + session_timeout_ms);
+    deadline_set(&c->deadlines, &session->expiry, expiry_ms);
+}
+
+void session_touch(struct coordinator *c,
+                   struct member_session *session,
+                   int32_t session_timeout_ms)
+{
+    record_contact(c, session, c->now_ms + session_timeout_ms);
+}
+
+void session_renew(struct coordinator *c,
+                   struct member_session *session,
+                   int32_t session_timeout_ms)
+{
+    int64_t expiry_ms = c->now_ms + session_timeout_ms;
+    if (deadline_is_set(&session->expiry)) {
+        expiry_ms = max(expiry_ms, deadline_at_ms(&c->deadlines, &session->expiry));
+    }
+    record_contact(c, session, expiry_ms);
 }
 
 void session_schedule_removal(struct coordinator *c,

@@ -216,9 +216,8 @@ static void respond_superseded(struct coordinator *c,
                                const struct member *member,
                                struct request *req)
 {
-    int64_t remaining_ms = deadline_at_ms(&c->deadlines, &session->expiry) - c->now_ms;
-    if (!req->gone && remaining_ms < consumer_session_timeout_ms(c, session, member)) {
-        consumer_session_touch(c, session, member);
+    if (!req->gone) {
+        consumer_session_renew(c, session, member);
     }
     consumer_response(c, req, session->runtime->slot->committed, member, /*has_assignment=*/true);
 }

@@ -87,20 +87,32 @@ int32_t consumer_session_timeout_ms(const struct coordinator *c,
                                 c->limits.consumer_session_timeout_ms);
 }
 
-void consumer_session_touch(struct coordinator *c,
-                            struct member_session *session,
+static void record_response(const struct coordinator *c,
+                            struct consumer_session *consumer,
                             const struct member *member)
 {
-    struct consumer_session *consumer = session->consumer;
     if (consumer->had_shards && consumer->heard_ms >= 0) {
         consumer->worked_ms += c->now_ms - consumer->heard_ms;
     }
     consumer->had_shards = consumer_partitions_of(member) > 0;
     consumer->awaits_first_response = false;
     consumer->heard_ms = c->now_ms;
-    session->contact_ms = c->now_ms;
-    deadline_set(&c->deadlines, &session->expiry,
-                 c->now_ms + consumer_session_timeout_ms(c, session, member));
+}
+
+void consumer_session_touch(struct coordinator *c,
+                            struct member_session *session,
+                            const struct member *member)
+{
+    record_response(c, session->consumer, member);
+    session_touch(c, session, consumer_session_timeout_ms(c, session, member));
+}
+
+void consumer_session_renew(struct coordinator *c,
+                            struct member_session *session,
+                            const struct member *member)
+{
+    record_response(c, session->consumer, member);
+    session_renew(c, session, consumer_session_timeout_ms(c, session, member));
 }
 
 void consumer_session_extend(struct coordinator *c,

@@ -26,6 +26,11 @@ int32_t consumer_session_timeout_ms(const struct coordinator *c,
 void consumer_session_touch(struct coordinator *c,
                             struct member_session *session,
                             const struct member *member);
+/* Like consumer_session_touch(), for the response to a request that has not extended the session.
+ * It keeps the extension of another. */
+void consumer_session_renew(struct coordinator *c,
+                            struct member_session *session,
+                            const struct member *member);
 /* Restarts the session timeout, and adds the time for which a request may wait for the log. */
 void consumer_session_extend(struct coordinator *c,
                              struct member_session *session,
