@@ -134,7 +134,7 @@ static uint64_t count_accepted(const struct offset_commit_response *response)
 }
 
 /* An accepted commit renews the session of a classic member. */
-static void touch_member(struct coordinator *c, uint64_t group_id, uint64_t member_id)
+static void renew_member(struct coordinator *c, uint64_t group_id, uint64_t member_id)
 {
     struct group_slot *slot = state_group_by_id(c->state, group_id);
     if (slot == NULL || member_id == 0) {
@@ -212,7 +212,7 @@ static void commit_done(struct coordinator *c,
         /* An ignored entry, such as a rewind, is acknowledged but not stored. */
         c->counters.commits += accepted - apply_result->ignored;
         c->counters.commits_ignored += apply_result->ignored;
-        touch_member(c, apply_result->group, commit->member);
+        renew_member(c, apply_result->group, commit->member);
     } else if (apply_result->error == KAFKA_POLICY_VIOLATION && commit->member == 0) {
         log_protected_cursor(c, req);
     } else if (apply_result->error == KAFKA_POLICY_VIOLATION) {

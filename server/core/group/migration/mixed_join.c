@@ -50,8 +50,9 @@ static void respond(struct coordinator *c,
         .leader = SPAN_EMPTY,
         .member_id = member->member_id,
     };
-    /* The client waits for its newest join. A late one must not end the extension for that. */
-    if (req->sequence == session->consumer->progress.last_request) {
+    /* A late duplicate must not shorten the session, since the current join may still wait. */
+    bool is_current_join = req->sequence == session->consumer->progress.last_request;
+    if (is_current_join) {
         consumer_session_touch(c, session, member);
     } else {
         consumer_session_renew(c, session, member);

@@ -94,7 +94,7 @@ struct member_session {
     struct member_session *next_removal; /* in runtime->removals */
     struct member_session **removal_link;
 
-    /* For view/silence_view.h. */
+    /* For view/silence_view.h and the log. */
     int64_t contact_ms;     /* the client's last request, or when this leader loaded the group */
     int64_t heartbeat_ms;   /* its last classic Heartbeat; 0: none since its last JoinGroup */
     int64_t longest_gap_ms; /* between two of those; 0: not measured yet */
@@ -169,8 +169,8 @@ void session_fail_requests(struct coordinator *c, struct member_session *session
 void session_touch(struct coordinator *c,
                    struct member_session *session,
                    int32_t session_timeout_ms);
-/* Like session_touch(), but keeps a later deadline. That belongs to another request of the member,
- * which may still wait for the log. */
+/* Like session_touch(), but never shortens the session. Another request of the member may have
+ * extended it, and may still wait for the log. */
 void session_renew(struct coordinator *c,
                    struct member_session *session,
                    int32_t session_timeout_ms);

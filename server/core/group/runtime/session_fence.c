@@ -15,9 +15,7 @@ static void log_fenced(struct coordinator *c,
     int64_t heartbeat_ms = -1;
     if (holder != NULL) { /* else it is a candidate */
         holder_host = holder->client_host;
-        /* Its last heartbeat has set its session to expire one timeout later. */
-        int64_t end_ms = deadline_at_ms(&c->deadlines, &session->expiry);
-        heartbeat_ms = c->now_ms - (end_ms - holder->session_timeout_ms);
+        heartbeat_ms = c->now_ms - session->contact_ms;
     }
     effects_log(&c->effects, EFFECT_WARN,
                 "member_fenced group=%s instance=%s member=%s holder=%s holder_host=%s "

@@ -26,8 +26,8 @@ int32_t consumer_session_timeout_ms(const struct coordinator *c,
 void consumer_session_touch(struct coordinator *c,
                             struct member_session *session,
                             const struct member *member);
-/* Like consumer_session_touch(), for the response to a request that has not extended the session.
- * It keeps the extension of another. */
+/* Like consumer_session_touch(), but never shortens the session. Call this instead if another
+ * request of the member may have extended the session, and may still wait for the log. */
 void consumer_session_renew(struct coordinator *c,
                             struct member_session *session,
                             const struct member *member);
