@@ -280,6 +280,12 @@ static void synced(struct sim *sim, struct message *message, const void *body)
     if (is_over(subscriber, message, body)) {
         return;
     }
+    /* A full state may have no room for the group leader's assignment. */
+    bool may_lack_room = sim->options.has_small_limits && subscriber->classic.plan != NULL;
+    if (may_lack_room && response->error_code == KAFKA_UNKNOWN_SERVER_ERROR) {
+        subscriber_on_limit(subscriber, response->error_code);
+        return;
+    }
     if (response->error_code != KAFKA_NONE) {
         rejected(subscriber, message, response->error_code);
         return;

@@ -134,6 +134,8 @@ void subscriber_lost(struct subscriber *subscriber);
 void subscriber_on_error(struct subscriber *subscriber,
                          const struct message *message,
                          int16_t error);
+/* Handles a rejection by one of the simulation's small limits, which ends the client. */
+void subscriber_on_limit(struct subscriber *subscriber, int16_t error);
 /* Fails the run on an error in the failover stage that the client did not cause. */
 void subscriber_check_error(struct subscriber *subscriber, int16_t error);
 

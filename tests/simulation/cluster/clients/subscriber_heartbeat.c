@@ -183,6 +183,15 @@ static void rejoin(struct subscriber *subscriber)
     subscriber_schedule(subscriber, rng_below(&subscriber->sim->rng, 50));
 }
 
+void subscriber_on_limit(struct subscriber *subscriber, int16_t error)
+{
+    subscriber_check_error(subscriber, error);
+    if (subscriber->epoch > 0) {
+        subscriber->sim->rejected_ms = subscriber->sim->now_ms;
+    }
+    subscriber_die(subscriber);
+}
+
 void subscriber_on_error(struct subscriber *subscriber,
                          const struct message *message,
                          int16_t error)
@@ -211,9 +220,7 @@ void subscriber_on_error(struct subscriber *subscriber,
         case KAFKA_GROUP_MAX_SIZE_REACHED:
         case KAFKA_POLICY_VIOLATION:
             if (sim->options.has_small_limits) {
-                subscriber_check_error(subscriber, error);
-                sim->rejected_ms = subscriber->epoch > 0 ? sim->now_ms : sim->rejected_ms;
-                subscriber_die(subscriber);
+                subscriber_on_limit(subscriber, error);
                 return;
             }
             break;
