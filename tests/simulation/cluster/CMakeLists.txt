@@ -30,6 +30,7 @@ add_library(sim_clients_oracle OBJECT EXCLUDE_FROM_ALL
     oracle/oracle_owners.c
     oracle/oracle_policy.c
     oracle/oracle_release.c
+    oracle/oracle_removals.c
     oracle/oracle_reports.c
     oracle/oracle_seek.c
     oracle/oracle_shards.c

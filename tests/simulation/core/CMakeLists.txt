@@ -57,6 +57,9 @@ random_test(streams 3 47 --streams)
 random_test(rejected_classic 3 47 --rejected-inputs)
 random_test(rejected_mixed 3 47 --mixed --rejected-inputs)
 random_test(rejected_policy 3 47 --policy --rejected-inputs)
+# This seed needs an excuse that few others reach.
+add_test(NAME core.random.sleeper COMMAND sim_random --latest 1473687251 1)
+set_tests_properties(core.random.sleeper PROPERTIES PASS_REGULAR_EXPRESSION "read_by_sleeper=1")
 # Each kind of event must have occurred.
 set_tests_properties(random.streams PROPERTIES FAIL_REGULAR_EXPRESSION "stream:.*=0")
 add_test(NAME core.random.sliced COMMAND sim_sliced 1 6)

@@ -10,6 +10,7 @@
 #include "tests/simulation/cluster/oracle/machine.h"
 #include "tests/simulation/cluster/oracle/oracle.h"
 #include "tests/simulation/cluster/oracle/oracle_owners.h"
+#include "tests/simulation/cluster/oracle/oracle_removals.h"
 
 enum { REJECTED_MS = 1000, SENT_TOPICS = 8 };
 
@@ -207,7 +208,7 @@ void subscriber_on_error(struct subscriber *subscriber,
         case KAFKA_UNKNOWN_MEMBER_ID:
         case KAFKA_FENCED_MEMBER_EPOCH:
             subscriber_check_error(subscriber, error);
-            owners_fenced(sim, subscriber, message, error);
+            removals_notified(sim, subscriber, message, error);
             rejoin(subscriber);
             return;
         case KAFKA_UNRELEASED_INSTANCE_ID: /* its previous incarnation is still a member */

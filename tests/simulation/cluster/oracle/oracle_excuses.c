@@ -6,6 +6,7 @@ static const char *const names[EXCUSES] = {
     [EXCUSE_LIST_AFTER_FAULT] = "list_after_fault",
     [EXCUSE_LIST_OF_EARLIER_CHANGE] = "list_of_earlier_change",
     [EXCUSE_LIST_FOR_NEW_LEADER] = "list_for_new_leader",
+    [EXCUSE_READ_BY_SLEEPER] = "read_by_sleeper",
     [EXCUSE_HANG_NEVER_RECEIVED] = "hang_never_received",
     [EXCUSE_HANG_AFTER_FAILOVER] = "hang_after_failover",
     [EXCUSE_POSITION_AFTER_REMOVAL] = "position_after_removal",

@@ -17,6 +17,10 @@ enum excuse {
     EXCUSE_LIST_OF_EARLIER_CHANGE, /* to acknowledge its previous assignment */
     EXCUSE_LIST_FOR_NEW_LEADER,    /* because a new leader had to ask for it */
 
+    /* An upgrade records a static member as a partition's only holder. That member has slept
+     * through a generation which gave the partition away, so two clients were reading it. */
+    EXCUSE_READ_BY_SLEEPER,
+
     /* A revocation hangs until the rebalance timeout (oracle_reports.h). There is no excuse if the
      * member has the group's assignment epoch, because the leader can then ask it. */
     EXCUSE_HANG_NEVER_RECEIVED, /* the client never received what it must revoke */

@@ -8,6 +8,7 @@
 #include "tests/simulation/cluster/oracle/oracle.h"
 #include "tests/simulation/cluster/oracle/oracle_owners.h"
 #include "tests/simulation/cluster/oracle/oracle_policy.h"
+#include "tests/simulation/cluster/oracle/oracle_removals.h"
 #include "tests/simulation/cluster/oracle/oracle_seek.h"
 #include "tests/simulation/cluster/oracle/oracle_shards.h"
 #include "tests/simulation/cluster/oracle/oracle_start.h"
@@ -74,7 +75,7 @@ static void inspect_proposed(struct sim *sim, void *ctx, const struct record *re
             }
         }
     } else if (record->type == RECORD_CONSUMER_REMOVED) {
-        owners_proposed(sim, machine, record->body);
+        removals_proposed(sim, machine, record->body);
     } else if (record->type == RECORD_GENERATION) {
         const struct record_generation *next = record->body;
         const struct group *group = state_group_by_id(state, next->group)->committed;

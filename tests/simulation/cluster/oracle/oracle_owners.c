@@ -24,6 +24,9 @@ struct claim {
     struct uuid topic;
     int32_t partition;
     bool is_void;
+    bool is_asleep;   /* void, because its static member has missed a generation */
+    bool was_held;    /* by its member, in the state of a consumer group */
+    uint64_t sleeper; /* the member of such a claim on the same partition; 0: none */
 };
 
 /* The ownership of a group's partition at the last scan. */
@@ -110,6 +113,19 @@ uint64_t owners_member_number(const struct sim *sim, const struct subscriber *su
     return member == NULL ? 0 : member->id;
 }
 
+static enum excuse find_excuse(const struct sim *sim,
+                               const struct claim *claim,
+                               const struct group *group,
+                               const struct topic *topic)
+{
+    const struct member *holder = consumer_owner(group, topic->id, claim->partition);
+    bool is_held_by_sleeper = holder != NULL && holder->id == claim->sleeper;
+    if (is_held_by_sleeper && !claim->was_held) {
+        return EXCUSE_READ_BY_SLEEPER;
+    }
+    return oracle_reports_excuse(sim, claim->member, topic->id, claim->partition);
+}
+
 /* Either the claim's member does not exist any more, or the state must say that it holds the
  * partition. */
 static void check_claim(struct sim *sim, struct claim *claim)
@@ -124,10 +140,11 @@ static void check_claim(struct sim *sim, struct claim *claim)
         return;
     }
     if (owners_held_range(member, topic->id, claim->partition) != NULL) {
+        claim->was_held = true;
         return;
     }
 
-    enum excuse excuse = oracle_reports_excuse(sim, member->id, topic->id, claim->partition);
+    enum excuse excuse = find_excuse(sim, claim, group, topic);
     if (excuse == EXCUSE_NONE) {
         sim_fail(sim, "%s works on %.*s-%d, and the state says that it does not hold it",
                  claim->holder->member_id, (int)topic->name.len, (const char *)topic->name.data,
@@ -187,6 +204,7 @@ static void forfeit(struct sim *sim, struct claim *claim)
     forfeit_key(key, claim->holder->member_id, claim->topic, claim->partition);
     dict_set_number(sim->oracle->dict, key, 1);
     claim->is_void = true;
+    claim->is_asleep = true;
 }
 
 /* A static member of a classic group has slept through a generation. It takes the partitions that
@@ -197,6 +215,21 @@ static bool has_missed(const struct subscriber *subscriber,
 {
     return group->consumer == NULL && subscriber->epoch < group->generation &&
            !span_is_null(member->instance_id);
+}
+
+/* Two clients work on one partition. */
+static void check_overlap(struct sim *sim, struct claim *earlier, struct claim *later)
+{
+    if (!earlier->is_void && !later->is_void) {
+        sim_fail(sim, "%s takes partition %d, while %s still works on it", later->holder->member_id,
+                 later->partition, earlier->holder->member_id);
+    }
+    if (later->is_asleep) {
+        earlier->sleeper = later->member;
+    }
+    if (earlier->is_asleep) {
+        later->sleeper = earlier->member;
+    }
 }
 
 void owners_taken(struct sim *sim,
@@ -222,11 +255,11 @@ void owners_taken(struct sim *sim,
     if (member != NULL && claim->is_void && !reported_owning(sim, group, member, claim)) {
         forfeit(sim, claim);
     }
+    claim->is_asleep = member != NULL && claim->is_void;
     for (struct claim *at = owners->claims; at != NULL; at = at->next) {
-        if (at->group == claim->group && at->partition == partition && !at->is_void &&
-            !claim->is_void && uuid_equal(at->topic, topic)) {
-            sim_fail(sim, "%s takes partition %d, while %s still works on it",
-                     subscriber->member_id, partition, at->holder->member_id);
+        if (at->group == claim->group && at->partition == partition &&
+            uuid_equal(at->topic, topic)) {
+            check_overlap(sim, at, claim);
         }
     }
     owners->claims = claim;
@@ -691,47 +724,6 @@ void owners_on_response(struct sim *sim,
     }
 }
 
-/* ---- Causes of removal ---- */
-
-void owners_proposed(struct sim *sim,
-                     const struct machine *machine,
-                     const struct record_consumer_removed *record)
-{
-    const struct group_slot *slot =
-        state_group_by_id(coordinator_state(machine->core), record->group);
-    for (int32_t i = 0; slot != NULL && i < record->members_count; i++) {
-        const struct member *member = group_member_by_id(slot->committed, record->members[i]);
-        char key[KEY];
-        if (member == NULL) {
-            continue;
-        }
-        left_key(key, slot->committed, member);
-        if (dict_get(sim->oracle->dict, key) != NULL ||
-            oracle_has_reason(sim, machine, slot->committed, member)) {
-            continue;
-        }
-        snprintf(key, sizeof key, "revoking/%" PRIu64 "/%" PRIu64, slot->committed->id, member->id);
-        int64_t since_ms = dict_number(sim->oracle->dict, key, -1);
-        bool has_served_timeout =
-            machine_group_ms(machine) - machine->serving_ms >= member->rebalance_timeout_ms;
-        /* A replaced leader still times a revocation that its successor has ended, or begun anew.
-         * It cannot commit the removal. */
-        bool is_replaced = machine->term < sim->term;
-        if (is_replaced && has_served_timeout && consumer_revoking(member).count > 0) {
-            continue;
-        }
-        /* By the node's own clock, which may run fast. Both times were rounded down to
-         * milliseconds. */
-        int64_t passed_ms = sim->now_ms - since_ms + 1;
-        passed_ms += passed_ms * NODE_DRIFT_MAX / 1000000 + 1;
-        bool is_late =
-            since_ms >= 0 && passed_ms >= member->rebalance_timeout_ms && has_served_timeout;
-        if (!is_late && !oracle_mixed_is_late(sim, machine, slot->committed, member)) {
-            oracle_check_session_expired(sim, machine, slot->committed, member);
-        }
-    }
-}
-
 void owners_reordered(struct sim *sim, struct span member_id)
 {
     char key[KEY];
@@ -741,35 +733,9 @@ void owners_reordered(struct sim *sim, struct span member_id)
     dict_set_number(sim->oracle->dict, key, 1);
 }
 
-void owners_fenced(struct sim *sim,
-                   const struct subscriber *subscriber,
-                   const struct message *message,
-                   int16_t error)
+bool owners_has_left(const struct sim *sim, const struct group *group, const struct member *member)
 {
     char key[KEY];
-    snprintf(key, sizeof key, "removed/%s", subscriber->member_id);
-    int64_t cause = dict_number(sim->oracle->dict, key, -1);
-    int64_t silent_ms = sim->now_ms - subscriber->accepted_ms;
-    (void)message;
-    snprintf(key, sizeof key, "crossed/%s", subscriber->member_id);
-    if (error == KAFKA_FENCED_MEMBER_EPOCH && dict_number(sim->oracle->dict, key, 0) != 0) {
-        dict_set_number(sim->oracle->dict, key, 0);
-        return;
-    }
-    if (error == KAFKA_FENCED_MEMBER_EPOCH) {
-        sim_fail(
-            sim,
-            "%s is notified that its epoch %d is not its own, but it always named the right one",
-            subscriber->member_id, subscriber->epoch);
-    }
-    if (cause < 0 && subscriber->member_id[0] != 0 && /* otherwise it has never learned its id */
-        !subscriber->is_classic) {                    /* ... or the group was a classic one */
-        sim_fail(sim, "%s is notified that it is no member, and nobody removed it",
-                 subscriber->member_id);
-    }
-    if (cause == CAUSE_SESSION && silent_ms < sim->options.session_ms) {
-        sim_fail(sim, "%s was heard %" PRId64 " ms ago and has lost its session",
-                 subscriber->member_id, silent_ms);
-    }
-    sim->oracle->members_fenced++;
+    left_key(key, group, member);
+    return dict_get(sim->oracle->dict, key) != NULL;
 }

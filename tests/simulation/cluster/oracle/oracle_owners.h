@@ -9,9 +9,7 @@
  * - The state assigns the partition to the member with that claim.
  * - A partition has one owner, and each grant has a higher epoch than all earlier ones, even of
  *   other or deleted groups: R15 (owner epochs).
- * - Epochs never decrease, and the target of an epoch never changes (guarantee 2).
- * - A member is removed only if it leaves, its session expires, it exceeds its rebalance timeout in
- *   a revocation, or an operator removes it. */
+ * - Epochs never decrease, and the target of an epoch never changes (guarantee 2). */
 #ifndef TESTS_SIMULATION_CLUSTER_ORACLE_ORACLE_OWNERS_H
 #define TESTS_SIMULATION_CLUSTER_ORACLE_ORACLE_OWNERS_H
 
@@ -33,11 +31,6 @@ void owners_released(struct sim *sim,
                      struct uuid topic,
                      int32_t partition);
 void owners_released_all(struct sim *sim, const struct subscriber *subscriber);
-/* The client has received UNKNOWN_MEMBER_ID or FENCED_MEMBER_EPOCH. */
-void owners_fenced(struct sim *sim,
-                   const struct subscriber *subscriber,
-                   const struct message *message,
-                   int16_t error);
 
 /* A timed-out or duplicate heartbeat is delivered. The client misses its response, so a later
  * FENCED_MEMBER_EPOCH is legitimate. */
@@ -53,9 +46,6 @@ void owners_apply(struct sim *sim,
                   const struct group *group,
                   const struct record_consumer_removed *record);
 void owners_applied(struct sim *sim);
-void owners_proposed(struct sim *sim,
-                     const struct machine *machine,
-                     const struct record_consumer_removed *record);
 /* A classic generation began. A static member that belongs to it and did not join has lost its
  * partitions. */
 void owners_began(struct sim *sim, const struct group *group);
@@ -73,6 +63,8 @@ uint64_t owners_member_number(const struct sim *sim, const struct subscriber *su
 
 /* ---- Messages between clients and coordinator ---- */
 
+/* Whether a leave of the member has arrived. */
+bool owners_has_left(const struct sim *sim, const struct group *group, const struct member *member);
 void owners_received(struct sim *sim, const struct machine *machine, struct message *message);
 void owners_on_response(struct sim *sim,
                         const struct machine *machine,
