@@ -33,6 +33,14 @@ const struct offset_sync_counters *gateway_status_sync_counters(const struct ser
     return offset_sync_counters(server->to_kafka->offset_sync);
 }
 
+struct span gateway_status_move_hold(const struct server *server, struct span group)
+{
+    if (server->to_kafka == NULL) {
+        return SPAN_EMPTY;
+    }
+    return offset_sync_move_hold(server->to_kafka->offset_sync, group);
+}
+
 const struct frontend *gateway_status_frontend(const struct server *server)
 {
     static const struct frontend none;

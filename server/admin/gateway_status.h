@@ -9,6 +9,8 @@
 /* These return zeroed structs if the node is not a gateway. */
 const struct metadata_sync_status *gateway_status_refresh(const struct server *server);
 const struct offset_sync_counters *gateway_status_sync_counters(const struct server *server);
+/* offset_sync_move_hold(), or empty if this node is not a gateway. */
+struct span gateway_status_move_hold(const struct server *server, struct span group);
 const struct frontend *gateway_status_frontend(const struct server *server);
 
 /* What to do about a failed refresh. */

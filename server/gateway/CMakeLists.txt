@@ -67,6 +67,8 @@ add_library(gateway STATIC
     offsets/mirror.c
     offsets/move.c
     offsets/move_check.c
+    offsets/move_handover.c
+    offsets/move_hold.c
     offsets/move_recovery.c
     offsets/move_result.c
     offsets/move_starts.c

@@ -260,6 +260,26 @@ static void check_nodes(struct subject cluster)
 
 /* ---- The gateway ---- */
 
+static void add_move(struct subject gateway, const struct group_route *route, bool is_held)
+{
+    bool is_to_kafka = route->kind == GROUP_ROUTE_LEAVING_ROSTER;
+    const char *side = is_to_kafka ? "Kafka" : "Roster";
+    struct log_text name;
+    if (!is_held) {
+        add(&gateway, CLUSTER_GROUP_MOVING,
+            "Group %s is moving to %s, and stops reading until it has moved",
+            log_text(&name, route->name), side);
+        return;
+    }
+    gateway.advice =
+        "The leader's log has the obstacle as move_waiting, and the move completes when that is "
+        "gone. The opposite move cancels it, and may skip records in partitions without an offset.";
+    add(&gateway, CLUSTER_GROUP_MOVING,
+        "Group %s reads nothing, and its move to %s cannot complete. It waits, so that it skips no "
+        "records",
+        log_text(&name, route->name), side);
+}
+
 /* Not a finding of the group, since Roster has no group that is still Kafka's. */
 static void check_moves(struct subject gateway, const struct exchange *exchange)
 {
@@ -272,7 +292,8 @@ static void check_moves(struct subject gateway, const struct exchange *exchange)
     uint64_t at = 0;
     const struct group_route *route;
     while ((route = group_routes_next(state, &at)) != NULL) {
-        if (!group_routes_is_leaving(state, route->name)) {
+        bool is_held = gateway_status_move_hold(gateway.server, route->name).len > 0;
+        if (!is_held && !group_routes_is_leaving(state, route->name)) {
             continue;
         }
         moving++;
@@ -280,11 +301,7 @@ static void check_moves(struct subject gateway, const struct exchange *exchange)
             continue;
         }
         if (sees_all || authz_may_describe(exchange, ACL_GROUP, route->name)) {
-            struct log_text name;
-            add(&gateway, CLUSTER_GROUP_MOVING,
-                "Group %s is moving to %s, and stops reading until it has moved",
-                log_text(&name, route->name),
-                route->kind == GROUP_ROUTE_LEAVING_KAFKA ? "Roster" : "Kafka");
+            add_move(gateway, route, is_held);
             named++;
         }
     }

@@ -1,6 +1,7 @@
 /* POST /v1/gateway/groups/{group}/move {"to": "roster" or "kafka", "dry_run": true, "start_from":
  * "earliest" or "latest"}. The client repeats the request while the status is 202. */
 #include "rpc/kafka/errors.h"
+#include "server/admin/gateway_status.h"
 #include "server/admin/handlers.h"
 #include "server/core/gateway/group_move.h"
 #include "server/core/request/response.h"
@@ -87,11 +88,21 @@ static struct span warning_of(struct exchange *exchange, const struct group_move
     return SPAN_NULL;
 }
 
+static struct span reason_for_wait(const struct exchange *exchange,
+                                   const struct group_move_request *request)
+{
+    struct span hold = gateway_status_move_hold(exchange->server, request->group_id);
+    if (hold.len > 0) {
+        return hold;
+    }
+    return SPAN_LITERAL("Waiting for the members, Kafka, the nodes, or commits to stop.");
+}
+
 /* The message of a move that is done or still running. May be null. */
 static struct span message_of(struct exchange *exchange, const struct request_error *result)
 {
     if (result->error != KAFKA_NONE) {
-        return SPAN_LITERAL("Waiting for the members, Kafka, the nodes, or commits to stop.");
+        return reason_for_wait(exchange, exchange->req.body);
     }
     if (result->text.len > 0) {
         return result->text;

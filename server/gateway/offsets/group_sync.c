@@ -57,6 +57,7 @@ void group_sync_release(struct offset_sync *sync, struct group_sync *group_sync)
     table_remove(&sync->groups.by_name, key_hash(group_sync->name), group_sync);
     sorted_array_remove(&sync->groups.by_number, group_sync->number);
     buf_close(&group_sync->move_rejection);
+    buf_close(&group_sync->move_hold);
     buf_close(&group_sync->suspects);
     denial_close(&group_sync->denial);
     free(group_sync);
@@ -207,7 +208,7 @@ bool group_sync_warn(struct sync_task *task,
         what_to_do = sync_task_format(task, "%s. %s", what_to_do, task->note);
     }
     const char *warning = sync_task_format(task, "%s: %s.", why, what_to_do);
-    task->warning = span_from_cstr(sync_task_with_commands(task, warning));
+    task->warning = span_from_cstr(sync_task_with_grant(task, warning));
     if (task->is_cancelled) {
         return false;
     }

@@ -57,6 +57,8 @@ struct group_sync {
 
     bool has_move_import_failed; /* the last move has ended because its import failed */
     struct buf move_rejection; /* why the last move failed, for the other tasks that wait for it */
+    struct buf move_hold;      /* why the move is held (move_hold.h); empty: it is not */
+    bool has_move_retry;       /* a task is about to continue that move */
 };
 
 struct group_syncs {

@@ -1,270 +1,16 @@
 #include "server/gateway/offsets/move.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "rpc/base/ensure.h"
-#include "rpc/base/minmax.h"
-#include "rpc/kafka/errors.h"
 #include "server/core/gateway/group_move.h"
 #include "server/gateway/offsets/kafka_group.h"
 #include "server/gateway/offsets/move_check.h"
+#include "server/gateway/offsets/move_handover.h"
+#include "server/gateway/offsets/move_hold.h"
 #include "server/gateway/offsets/move_recovery.h"
 #include "server/gateway/offsets/move_starts.h"
 #include "server/gateway/rewrite/rewrite_heartbeat.h"
 
-enum { NODES_POLL_MS = 20, MEMBERS_POLL_MS = 200 };
-
-/* ---- Routes ---- */
-
-static enum group_route_kind route_of(const struct sync_task *task)
-{
-    return group_routes_kind(offset_sync_state(task->sync), task->group_sync->name);
-}
-
-/* After MOVE_RETRY the route may or may not be set. */
-static enum move_result propose_route(struct sync_task *task, struct offset_sync_request request)
-{
-    request.group_id = task->group_sync->name;
-    int16_t error = sync_task_call(task, REQUEST_OFFSET_SYNC_ROUTE, &request).error_code;
-    if (error == KAFKA_POLICY_VIOLATION) {
-        return move_reject(
-            task, "over-limit",
-            "too many groups are exceptions to gateway.groups; make the list agree with "
-            "some and repeat their moves, or complete moves that were cancelled");
-    }
-    return error == KAFKA_NONE ? MOVE_OK : MOVE_RETRY;
-}
-
-static enum move_result set_route(struct sync_task *task, enum group_route_kind kind)
-{
-    return propose_route(task, (struct offset_sync_request){.route = (int8_t)kind});
-}
-
-/* Returns another node that has not reported [index] as applied, or 0. */
-static uint64_t find_lagging(const struct driver *driver, uint64_t index)
-{
-    struct raftlog_node nodes[RAFTLOG_NODES_MAX];
-    size_t count = raftlog_nodes(driver->log, nodes);
-    for (size_t i = 0; i < count; i++) {
-        if (!nodes[i].is_member || nodes[i].id == driver->node_id) {
-            continue;
-        }
-        struct raftlog_progress progress;
-        bool has_reported = raftlog_progress(driver->log, nodes[i].id, &progress);
-        if (!has_reported || progress.applied_index < index) {
-            return nodes[i].id;
-        }
-    }
-    return 0;
-}
-
-/* Waits until every node has the present state. One that lacks a route passes the group's requests
- * on to Kafka. */
-static enum move_result await_nodes(struct sync_task *task)
-{
-    const struct driver *driver = &task->sync->server->driver;
-    uint64_t index = state_totals(driver_state(driver))->index;
-    int64_t until_ms = sync_tasks_now_ms(task->sync) + OFFSET_SYNC_NODES_MS;
-    while (sync_task_sleep(task, NODES_POLL_MS)) {
-        bool is_stopping = driver->log == NULL;
-        if (is_stopping) {
-            break;
-        }
-        uint64_t node = find_lagging(driver, index);
-        if (node == 0) {
-            return MOVE_OK;
-        }
-        if (sync_tasks_now_ms(task->sync) >= until_ms) {
-            char why[64];
-            snprintf(why, sizeof why, "node-behind node=%" PRIu64, node);
-            return move_reject(task, why, "start this node, let it catch up, or remove it");
-        }
-    }
-    return MOVE_RETRY;
-}
-
-/* ---- Handing an empty group over to Roster ---- */
-
-static enum move_result import_offsets(struct sync_task *task)
-{
-    if (!import_group(task)) {
-        return move_failure(task);
-    }
-    return MOVE_OK;
-}
-
-/* Kafka's offsets are final only when no node passes commits on any more, and Kafka has handled
- * those already passed on. An earlier import would lose them. */
-static enum move_result import_final_offsets(struct sync_task *task)
-{
-    enum move_result nodes = await_nodes(task);
-    if (nodes != MOVE_OK) {
-        return nodes;
-    }
-    if (!sync_task_sleep(task, OFFSET_SYNC_DRAIN_MS)) {
-        return MOVE_RETRY;
-    }
-    if (!import_is_stable(task, NULL)) {
-        return move_failure(task);
-    }
-    enum move_result starts = move_starts_commit(task);
-    if (starts != MOVE_OK) {
-        return starts;
-    }
-    move_recovery_dismiss(task);
-    return import_offsets(task);
-}
-
-enum move_result move_import(struct sync_task *task)
-{
-    if (route_of(task) != GROUP_ROUTE_MOVING_IN) {
-        return import_offsets(task);
-    }
-    move_recovery_prepare(task);
-    enum move_result result = import_final_offsets(task);
-    task->group_sync->has_move_import_failed = result != MOVE_OK;
-    if (result != MOVE_OK) {
-        move_recovery_log(task);
-        /* Roster has accepted nothing for the group, so Kafka's offsets are still complete. If
-         * this fails too, the route stays MOVING_IN, and the next request or leader tries again. */
-        set_route(task, GROUP_ROUTE_KAFKA);
-    }
-    return result;
-}
-
-static enum move_result hand_over_to_roster(struct sync_task *task)
-{
-    struct offset_sync_request route = {.route = GROUP_ROUTE_MOVING_IN,
-                                        .starts = move_starts_of_route(task)};
-    enum move_result result = propose_route(task, route);
-    if (result != MOVE_OK) {
-        return result;
-    }
-    return move_import(task);
-}
-
-/* ---- Handing an empty group over to Kafka ---- */
-
-static bool is_pending(const void *ctx, const struct group *group, const struct offset_row *row)
-{
-    (void)ctx;
-    (void)group;
-    return offset_row_authority(row) == AUTHORITY_PENDING;
-}
-
-/* Rejects a group with offsets that the mirror leaves out. */
-static enum move_result check_mirror_covers(struct sync_task *task)
-{
-    struct offset_batch_cursor cursor = {.filter = is_pending};
-    struct offset_batch pending;
-    offset_batch_init(&pending);
-    offset_batch_fill(&pending, task, &cursor);
-    while (!cursor.has_ended && pending.count == 0) {
-        if (!sync_task_yield(task)) {
-            break;
-        }
-        offset_batch_fill(&pending, task, &cursor);
-    }
-    bool has_open_transaction = pending.count > 0 && sync_task_owned_group(task) != NULL;
-    offset_batch_close(&pending);
-    if (cursor.has_own) {
-        return move_reject(task, "own-topics",
-                           "delete the group's offsets for Roster's own topics");
-    }
-    if (has_open_transaction) {
-        return move_reject(task, "open-transaction", "wait until Kafka has ended the transaction");
-    }
-    return MOVE_OK;
-}
-
-static enum move_result reject_if_kafka_failed(struct sync_task *task)
-{
-    if (task->group_sync->error == NULL) {
-        return move_failure(task);
-    }
-    return move_reject(task, task->group_sync->error, "check that the gateway can reach Kafka");
-}
-
-/* Whether Kafka can get all the group's offsets. Also updates group_sync.direct_members. */
-static enum move_result check_move_out(struct sync_task *task)
-{
-    if (sync_task_owned_group(task) == NULL) {
-        return check_mirror_covers(task);
-    }
-    if (!task->sync->server->config->gateway.mirrors) {
-        return move_reject(task, "mirror-off", "set gateway.offsets.mirror to true");
-    }
-    /* A transaction that has ended counts as open until its outcome is read. */
-    if (!txn_outcome_resolve(task, TXN_OUTCOME_ALL)) {
-        return reject_if_kafka_failed(task);
-    }
-    if (!kafka_group_describe(task)) {
-        return reject_if_kafka_failed(task);
-    }
-    return check_mirror_covers(task);
-}
-
-/* The log index up to which Kafka has the group's offsets. [group] may be NULL. */
-static uint64_t mirrored_index(const struct group *group)
-{
-    if (group == NULL) {
-        return 0;
-    }
-    const struct group_cutover *cutover = group_cutover_of(group);
-    if (!group_cutover_is_mirrored(cutover)) {
-        return cutover->mirrored;
-    }
-    /* The merge after a restore advances [since], but leaves nothing to mirror. */
-    return max(cutover->since, cutover->mirrored);
-}
-
-/* Whether a write without a response may still reach Kafka. It could lower an offset there. */
-static bool has_outstanding_write(const struct sync_task *task)
-{
-    return sync_tasks_now_ms(task->sync) < task->sync->writes_settle_ms;
-}
-
-static enum move_result hand_over_to_kafka(struct sync_task *task, enum group_route_kind kind)
-{
-    ensure(kind == GROUP_ROUTE_KAFKA || kind == GROUP_ROUTE_MARKED);
-    enum move_result result = check_move_out(task);
-    if (result != MOVE_OK) {
-        return result;
-    }
-    /* Roster has accepted no offsets for a group that it has not imported. */
-    if (sync_task_owned_group(task) == NULL) {
-        return set_route(task, kind);
-    }
-    if (has_outstanding_write(task)) {
-        return MOVE_RETRY;
-    }
-
-    /* This writes all offsets again, which repairs what a delayed write has lowered. */
-    if (!conflict_check_run(task, CONFLICT_CHECK_AND_REPAIR)) {
-        return move_failure(task);
-    }
-    /* With members in Kafka, the check has written nothing. Either it has released the group to
-     * them and cleared this count, and the move goes on, or its warning rejects the move. */
-    if (task->group_sync->direct_members > 0) {
-        return move_failure(task);
-    }
-
-    /* Apply rejects the route if a commit follows this index, since Kafka would not have it. */
-    uint64_t index = mirrored_index(sync_task_owned_group(task));
-    /* Only now does Kafka show where the members have committed. */
-    result = move_starts_commit(task);
-    if (result != MOVE_OK) {
-        return result;
-    }
-    /* The mirror has skipped the offsets of a transaction that began meanwhile. */
-    result = check_mirror_covers(task);
-    if (result != MOVE_OK) {
-        return result;
-    }
-    return propose_route(
-        task, (struct offset_sync_request){.route = (int8_t)kind, .index = (int64_t)index});
-}
+enum { MEMBERS_POLL_MS = 200 };
 
 /* ---- Waiting for a running group to become empty ---- */
 
@@ -283,9 +29,11 @@ static enum move_result await_member(struct sync_task *task,
     if (!is_late) {
         return MOVE_RETRY;
     }
-    return move_reject_member(task, "member-timeout", client_id, client_host,
-                              "this member has not released its partitions; restart it, or raise "
-                              "gateway.move.timeout.ms");
+    const char *advice = task->holds_move
+                             ? "this member has not released its partitions; restart it if it hangs"
+                             : "this member has not released its partitions; restart it, or raise "
+                               "gateway.move.timeout.ms";
+    return move_reject_member(task, "member-timeout", client_id, client_host, advice);
 }
 
 /* One look at the members that a leaving group still has in Kafka. */
@@ -333,7 +81,7 @@ static enum move_result remove_consumers(struct sync_task *task,
     }
     /* A request without a response may still remove them. Keep the lock until it no longer can, so
      * that no cancellation returns their partitions first. */
-    if (has_outstanding_write(task)) {
+    if (move_has_outstanding_write(task)) {
         sync_task_sleep(task, task->sync->writes_settle_ms - sync_tasks_now_ms(task->sync));
         return MOVE_RETRY;
     }
@@ -369,7 +117,7 @@ static enum move_result try_leave_kafka(struct sync_task *task, bool is_late)
     if (members.result != MOVE_OK) {
         return members.result;
     }
-    return hand_over_to_roster(task);
+    return move_hand_over_to_roster(task);
 }
 
 /* A member that the move is waiting for. */
@@ -396,20 +144,21 @@ static enum move_result try_leave_roster(struct sync_task *task, bool is_late)
         const struct member *member = find_unreleased(sync_task_group(task));
         return await_member(task, is_late, member->client_id, member->client_host);
     }
-    return hand_over_to_kafka(task, GROUP_ROUTE_KAFKA);
+    return move_hand_over_to_kafka(task, GROUP_ROUTE_KAFKA);
 }
 
 /* Hands the group over if it is empty by now. From [until_ms] on, anything else is a rejection. */
 static enum move_result try_leave(struct sync_task *task, int64_t until_ms)
 {
     bool is_late = sync_tasks_now_ms(task->sync) >= until_ms;
+    enum group_route_kind leaving = move_route_of(task);
     enum move_result result;
-    if (route_of(task) == GROUP_ROUTE_LEAVING_KAFKA) {
+    if (leaving == GROUP_ROUTE_LEAVING_KAFKA) {
         result = try_leave_kafka(task, is_late);
     } else {
         result = try_leave_roster(task, is_late);
     }
-    if (result == MOVE_RETRY && is_late) {
+    if (result == MOVE_RETRY && is_late && move_route_of(task) == leaving) {
         return move_reject(task, "timeout",
                            "check that Kafka responds, and that only members commit to the group");
     }
@@ -436,7 +185,7 @@ static bool pause_leaving(struct sync_task *task, enum group_route_kind leaving)
     if (!sleep_and_lock(task)) {
         return false;
     }
-    return route_of(task) == leaving;
+    return move_route_of(task) == leaving;
 }
 
 /* Lets the members of a rejected move resume. It does not give up, since they read nothing until
@@ -450,8 +199,7 @@ static void restore_route(struct sync_task *task, enum group_route_kind leaving)
     }
     bool is_inbound = leaving == GROUP_ROUTE_LEAVING_KAFKA;
     while (pause_leaving(task, leaving)) {
-        move_recovery_log(task);
-        set_route(task, is_inbound ? GROUP_ROUTE_KAFKA : GROUP_ROUTE_ROSTER);
+        move_set_route(task, is_inbound ? GROUP_ROUTE_KAFKA : GROUP_ROUTE_ROSTER);
     }
 }
 
@@ -470,7 +218,7 @@ static enum move_result find_outcome(struct sync_task *task, enum group_route_ki
         return MOVE_REJECTED;
     }
     /* The next leader or the next request continues the move. */
-    if (task->is_cancelled || route_of(task) == GROUP_ROUTE_MOVING_IN) {
+    if (task->is_cancelled || move_route_of(task) == GROUP_ROUTE_MOVING_IN) {
         return MOVE_RETRY;
     }
     /* A write to the log has failed, for example, which leaves no warning. */
@@ -482,14 +230,25 @@ static enum move_result find_outcome(struct sync_task *task, enum group_route_ki
     return move_reject(task, "cancelled", "another move of the group has ended this one");
 }
 
-/* Runs until the leaving group has moved or is restored, whether or not a request still waits. */
+/* A move that is held has used up its timeout. */
+static int64_t deadline_of(const struct sync_task *task)
+{
+    int64_t now_ms = sync_tasks_now_ms(task->sync);
+    if (task->group_sync->move_hold.len > 0) {
+        return now_ms;
+    }
+    return now_ms + task->sync->server->config->gateway_move_ms;
+}
+
+/* Runs until the leaving group has moved, is restored or is held, whether or not a request still
+ * waits. */
 static enum move_result finish_leaving(struct sync_task *task)
 {
-    enum group_route_kind leaving = route_of(task);
+    enum group_route_kind leaving = move_route_of(task);
     ensure(leaving == GROUP_ROUTE_LEAVING_KAFKA || leaving == GROUP_ROUTE_LEAVING_ROSTER);
-    int64_t until_ms = sync_tasks_now_ms(task->sync) + task->sync->server->config->gateway_move_ms;
+    int64_t until_ms = deadline_of(task);
     sync_task_mark_stalled(task); /* slow members must not keep other moves from starting */
-    move_recovery_prepare(task);
+    move_hold_arm(task);
 
     enum move_result result = try_leave(task, until_ms);
     while (result == MOVE_RETRY) {
@@ -501,9 +260,13 @@ static enum move_result finish_leaving(struct sync_task *task)
     if (result == MOVE_OK) {
         return MOVE_OK;
     }
+    if (task->holds_move && move_route_of(task) == leaving) {
+        return move_hold(task);
+    }
     if (result == MOVE_REJECTED) {
         restore_route(task, leaving);
     }
+    move_hold_disarm(task);
     return find_outcome(task, leaving);
 }
 
@@ -512,9 +275,10 @@ static enum move_result begin_leaving(struct sync_task *task,
                                       struct span starts)
 {
     buf_close(&task->group_sync->move_rejection);
+    buf_close(&task->group_sync->move_hold);
     task->group_sync->has_move_import_failed = false;
     struct offset_sync_request route = {.route = (int8_t)leaving, .starts = starts};
-    if (propose_route(task, route) == MOVE_REJECTED) {
+    if (move_propose_route(task, route) == MOVE_REJECTED) {
         return MOVE_REJECTED;
     }
     /* A proposal that has timed out may still be applied, and the group must not stay stopped
@@ -524,7 +288,7 @@ static enum move_result begin_leaving(struct sync_task *task,
             return MOVE_RETRY;
         }
     }
-    if (route_of(task) != leaving) {
+    if (move_route_of(task) != leaving) {
         return MOVE_RETRY;
     }
     return finish_leaving(task);
@@ -540,14 +304,42 @@ static enum move_result await_leaving(struct sync_task *task, struct move_option
     return finish_leaving(task);
 }
 
-static void resume(struct sync_task *task)
+/* Whether the move that has begun with the route [leaving] is held. */
+static bool is_held(const struct sync_task *task, enum group_route_kind leaving)
+{
+    enum group_route_kind route = move_route_of(task);
+    bool is_arriving = leaving == GROUP_ROUTE_LEAVING_KAFKA && route == GROUP_ROUTE_MOVING_IN;
+    return task->group_sync->move_hold.len > 0 && (route == leaving || is_arriving);
+}
+
+/* An operator's request stays with a move that is held, and gets its outcome. If it were told to
+ * retry instead, it would begin the move again after somebody has cancelled it. */
+static enum move_result await_held(struct sync_task *task,
+                                   enum group_route_kind leaving,
+                                   enum move_result result)
+{
+    if (result != MOVE_RETRY || !is_held(task, leaving)) {
+        return result;
+    }
+    sync_task_mark_stalled(task);
+    move_hold_disarm(task);
+    while (is_held(task, leaving)) {
+        group_sync_unlock(task);
+        if (!sleep_and_lock(task)) {
+            return MOVE_RETRY;
+        }
+    }
+    return find_outcome(task, leaving);
+}
+
+void move_resume(struct sync_task *task)
 {
     if (!sleep_and_lock(task)) {
         return;
     }
     if (group_routes_is_leaving(offset_sync_state(task->sync), task->group_sync->name)) {
         finish_leaving(task);
-    } else if (route_of(task) == GROUP_ROUTE_MOVING_IN) {
+    } else if (move_route_of(task) == GROUP_ROUTE_MOVING_IN) {
         move_import(task);
     }
     group_sync_unlock(task);
@@ -561,7 +353,7 @@ void move_resume_all(struct offset_sync *sync)
     for (const struct group_route *route; (route = group_routes_next(state, &at)) != NULL;) {
         if (group_routes_is_moving(state, route->name)) {
             struct group_sync *group_sync = group_sync_hold(sync, route->name);
-            sync_task_new(sync, group_sync, resume);
+            sync_task_new(sync, group_sync, move_resume);
         }
     }
 }
@@ -575,10 +367,7 @@ static void warn_if_cancelling(struct sync_task *task, struct move_options optio
         return;
     }
     sync_task_add_caveat(task, GROUP_MOVE_CANCELS);
-    move_recovery_add_caveat(task, options.is_dry_run);
-    if (!options.is_dry_run) {
-        move_recovery_log(task);
-    }
+    move_recovery_report(task, options.is_dry_run);
 }
 
 static void warn_if_start_is_unused(struct sync_task *task, struct move_options options)
@@ -620,14 +409,14 @@ static enum move_result check_move_in(struct sync_task *task)
     if (!import_is_stable(task, NULL)) {
         return move_failure(task);
     }
-    return await_nodes(task);
+    return move_await_nodes(task);
 }
 
 /* For a group whose clients are sent to Roster already, by gateway.groups or an unfinished move. */
 static enum move_result move_in_routed(struct sync_task *task)
 {
     /* With this route, move_import() looks for open transactions itself. */
-    if (route_of(task) == GROUP_ROUTE_MOVING_IN) {
+    if (move_route_of(task) == GROUP_ROUTE_MOVING_IN) {
         return move_import(task);
     }
     if (!import_is_stable(task, NULL)) {
@@ -655,7 +444,7 @@ static enum move_result move_in_running(struct sync_task *task, struct move_opti
     return begin_leaving(task, GROUP_ROUTE_LEAVING_KAFKA, starts);
 }
 
-enum move_result move_in(struct sync_task *task, struct move_options options)
+static enum move_result try_move_in(struct sync_task *task, struct move_options options)
 {
     /* The group is Roster's already. Storing that route cancels any move to Kafka. */
     if (sync_task_owned_group(task) != NULL) {
@@ -663,12 +452,12 @@ enum move_result move_in(struct sync_task *task, struct move_options options)
         if (options.is_dry_run) {
             return MOVE_OK;
         }
-        return set_route(task, GROUP_ROUTE_ROSTER);
+        return move_set_route(task, GROUP_ROUTE_ROSTER);
     }
     if (!task->sync->server->config->gateway.imports) {
         return move_reject(task, "import-off", "set gateway.offsets.import to true");
     }
-    if (route_of(task) == GROUP_ROUTE_LEAVING_KAFKA) {
+    if (move_route_of(task) == GROUP_ROUTE_LEAVING_KAFKA) {
         return await_leaving(task, options);
     }
     /* move_in_routed() imports at once, so a dry run takes the checks below instead. */
@@ -689,7 +478,16 @@ enum move_result move_in(struct sync_task *task, struct move_options options)
     if (options.is_dry_run) {
         return warn_if_unknown(task);
     }
-    return hand_over_to_roster(task);
+    return move_hand_over_to_roster(task);
+}
+
+enum move_result move_in(struct sync_task *task, struct move_options options)
+{
+    enum move_result result = try_move_in(task, options);
+    if (options.is_dry_run) {
+        return result;
+    }
+    return await_held(task, GROUP_ROUTE_LEAVING_KAFKA, result);
 }
 
 /* ---- An operator's move to Kafka ---- */
@@ -701,7 +499,7 @@ static enum move_result move_out_running(struct sync_task *task, struct move_opt
     if (result != MOVE_OK) {
         return result;
     }
-    result = check_move_out(task);
+    result = move_check_hand_over_to_kafka(task);
     if (result != MOVE_OK) {
         return result;
     }
@@ -723,7 +521,7 @@ static enum move_result move_out_running(struct sync_task *task, struct move_opt
     }
 
     /* The handover would have to wait for it, with the members stopped. */
-    if (has_outstanding_write(task)) {
+    if (move_has_outstanding_write(task)) {
         return MOVE_RETRY;
     }
     /* The members stop only once Kafka has shown that it accepts their offsets. */
@@ -733,9 +531,9 @@ static enum move_result move_out_running(struct sync_task *task, struct move_opt
     return begin_leaving(task, GROUP_ROUTE_LEAVING_ROSTER, starts);
 }
 
-enum move_result move_out(struct sync_task *task, struct move_options options)
+static enum move_result try_move_out(struct sync_task *task, struct move_options options)
 {
-    if (route_of(task) == GROUP_ROUTE_LEAVING_ROSTER) {
+    if (move_route_of(task) == GROUP_ROUTE_LEAVING_ROSTER) {
         return await_leaving(task, options);
     }
     if (has_members_in_roster(task)) {
@@ -750,16 +548,25 @@ enum move_result move_out(struct sync_task *task, struct move_options options)
     }
     if (options.is_dry_run) {
         denial_add_caveat(task);
-        return check_move_out(task);
+        return move_check_hand_over_to_kafka(task);
     }
-    return hand_over_to_kafka(task, GROUP_ROUTE_KAFKA);
+    return move_hand_over_to_kafka(task, GROUP_ROUTE_KAFKA);
+}
+
+enum move_result move_out(struct sync_task *task, struct move_options options)
+{
+    enum move_result result = try_move_out(task, options);
+    if (options.is_dry_run) {
+        return result;
+    }
+    return await_held(task, GROUP_ROUTE_LEAVING_ROSTER, result);
 }
 
 /* ---- Share groups and streams groups ---- */
 
 enum move_result move_mark(struct sync_task *task)
 {
-    return hand_over_to_kafka(task, GROUP_ROUTE_MARKED);
+    return move_hand_over_to_kafka(task, GROUP_ROUTE_MARKED);
 }
 
 /* Asks Kafka whether it has nothing under the group's name. False if it does not respond. */
@@ -786,11 +593,11 @@ static bool is_unused_in_kafka(struct sync_task *task)
 
 void move_unmark(struct sync_task *task)
 {
-    if (route_of(task) != GROUP_ROUTE_MARKED) {
+    if (move_route_of(task) != GROUP_ROUTE_MARKED) {
         return;
     }
     /* Without the mark, gateway.groups may send the name to Roster. */
     if (is_unused_in_kafka(task)) {
-        set_route(task, GROUP_ROUTE_NONE);
+        move_set_route(task, GROUP_ROUTE_NONE);
     }
 }

@@ -62,58 +62,30 @@ static const char *take_offsets(struct sync_task *task, struct reader *starts)
 void move_recovery_warn_of_risk(struct sync_task *task)
 {
     if (task->note != NULL) {
-        sync_task_add_caveat(
-            task, "A move stores the missing offsets, but not if it is cancelled or times out.");
+        sync_task_add_caveat(task, "A move stores the missing offsets, unless you cancel it.");
         sync_task_add_caveat(task, sync_task_format(task, "%s.", task->note));
     }
 }
 
-void move_recovery_prepare(struct sync_task *task)
+/* The command comes last, so that it can be copied. */
+static const char *steps_with_command(struct sync_task *task)
 {
     struct reader starts = move_starts_entries(task);
-    if (reader_left(&starts) == 0) {
-        return;
-    }
-    move_starts_note_route(task);
     const char *offsets = take_offsets(task, &starts);
     bool has_all = reader_left(&starts) == 0;
-    if (has_all) {
-        task->recovery_steps = steps_of(task);
-        task->recovery_command = sync_task_format(task, "echo %s | xargs -n1 >starts.csv && %s",
-                                                  offsets, reset_command(task));
-    } else {
-        task->recovery_steps = sync_task_format(task, "%s %s", steps_of(task), SAVE_STARTS);
-        task->recovery_command = reset_command(task);
+    if (!has_all) {
+        return sync_task_format(task, "%s %s Run: %s", steps_of(task), SAVE_STARTS,
+                                reset_command(task));
     }
+    return sync_task_format(task, "%s Run: echo %s | xargs -n1 >starts.csv && %s", steps_of(task),
+                            offsets, reset_command(task));
 }
 
-void move_recovery_add_caveat(struct sync_task *task, bool is_dry_run)
+/* There is no rate limit, since the response may be lost, and nothing else remains of the
+ * starts. */
+static void log_starts(struct sync_task *task)
 {
-    move_recovery_prepare(task);
-    if (task->recovery_steps == NULL) {
-        return;
-    }
-    const char *caveat = sync_task_format(task, "%s.", task->note);
-    /* After a dry run the move goes on, and the reset would only rewind the group. */
-    if (!is_dry_run) {
-        caveat = sync_task_with_commands(task, caveat);
-    }
-    sync_task_add_caveat(task, caveat);
-}
-
-void move_recovery_dismiss(struct sync_task *task)
-{
-    task->note = NULL;
-    task->recovery_steps = NULL;
-}
-
-void move_recovery_log(struct sync_task *task)
-{
-    /* A task that has lost leadership restores no route. The next leader continues the move. */
     struct reader starts = move_starts_entries(task);
-    if (task->is_cancelled || task->recovery_steps == NULL) {
-        return;
-    }
     struct log_text name;
     struct log_sentence command;
     const char *group = log_text(&name, task->group_sync->name);
@@ -123,5 +95,20 @@ void move_recovery_log(struct sync_task *task)
     while (reader_left(&starts) > 0) {
         const char *offsets = take_offsets(task, &starts);
         log_event(LOG_LEVEL_WARN, "move_starts group=%s offsets=\"%s\"", group, offsets);
+    }
+}
+
+void move_recovery_report(struct sync_task *task, bool is_dry_run)
+{
+    const char *partitions = move_starts_partitions(task);
+    if (partitions == NULL) {
+        return;
+    }
+    sync_task_add_caveat(task, sync_task_format(task, "%s.", move_starts_risk(task, partitions)));
+    /* After a dry run the move goes on, and the reset would only rewind the group. So it does if
+     * this node has lost its leadership. */
+    if (!is_dry_run && !task->is_cancelled) {
+        sync_task_add_caveat(task, steps_with_command(task));
+        log_starts(task);
     }
 }

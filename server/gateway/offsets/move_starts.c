@@ -75,23 +75,23 @@ static const char *partitions_text(struct sync_task *task, const struct range_se
     return text;
 }
 
-static const char *risk_text(struct sync_task *task, const struct range_set *missing)
+const char *move_starts_risk(struct sync_task *task, const char *partitions)
 {
     return sync_task_format(task,
                             "The group had no offset in %s. Unless it commits there, the "
                             "next owner begins at auto.offset.reset, which may skip records",
-                            partitions_text(task, missing));
+                            partitions);
 }
 
 void move_starts_note(struct sync_task *task, const struct range_set *missing)
 {
     if (missing->count > 0) {
         task->note = sync_task_format(task, "%s; a reset to the earliest offset recovers them",
-                                      risk_text(task, missing));
+                                      move_starts_risk(task, partitions_text(task, missing)));
     }
 }
 
-void move_starts_note_route(struct sync_task *task)
+const char *move_starts_partitions(struct sync_task *task)
 {
     struct reader starts = move_starts_entries(task);
     struct range_set missing = {0};
@@ -100,9 +100,10 @@ void move_starts_note_route(struct sync_task *task)
         struct range partition = {start.topic, (int32_t)start.value.partition, 1};
         range_set_push(&missing, &task->arena, partition);
     }
-    if (missing.count > 0) {
-        task->note = risk_text(task, &missing);
+    if (missing.count == 0) {
+        return NULL;
     }
+    return partitions_text(task, &missing);
 }
 
 /* ---- Choosing ---- */

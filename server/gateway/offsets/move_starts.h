@@ -34,9 +34,11 @@ struct offset_batch_item move_starts_read(struct reader *starts);
 /* Commits those starts in Kafka, where the group must be empty. It can be repeated. */
 enum move_result move_starts_commit(struct sync_task *task);
 
-/* Make the task's later warnings name the partitions without an offset (sync_task.note): those of
- * [missing], or of the starts in the group's route. */
+/* Makes the task's later warnings name the partitions without an offset (sync_task.note). */
 void move_starts_note(struct sync_task *task, const struct range_set *missing);
-void move_starts_note_route(struct sync_task *task);
+/* The partitions of the route's starts, for a message. NULL: it has none. */
+const char *move_starts_partitions(struct sync_task *task);
+/* What may happen in these partitions if the members resume without starts. */
+const char *move_starts_risk(struct sync_task *task, const char *partitions);
 
 #endif

@@ -7,6 +7,7 @@
 #include "server/core/coordinator.h"
 #include "server/gateway/offsets/ledger.h"
 #include "server/gateway/offsets/move.h"
+#include "server/gateway/offsets/move_handover.h"
 #include "server/gateway/offsets/offset_sync_state.h"
 
 enum { TICK_MS = 50 };
@@ -439,6 +440,15 @@ const struct offset_sync_counters *offset_sync_counters(const struct offset_sync
 bool offset_sync_is_loaded(const struct offset_sync *sync)
 {
     return sync->is_loaded;
+}
+
+struct span offset_sync_move_hold(const struct offset_sync *sync, struct span group)
+{
+    const struct group_sync *group_sync = group_sync_find(sync, group);
+    if (group_sync == NULL || !group_routes_is_moving(offset_sync_state(sync), group)) {
+        return SPAN_EMPTY;
+    }
+    return buf_span(&group_sync->move_hold);
 }
 
 bool offset_sync_next_group(const struct offset_sync *sync,

@@ -57,6 +57,9 @@ struct offset_sync_group {
 bool offset_sync_next_group(const struct offset_sync *sync,
                             uint64_t *at,
                             struct offset_sync_group *group);
+/* Why the group's move is held (move_hold.h), and what to do. Empty: it is not. Valid until the
+ * next loop iteration. */
+struct span offset_sync_move_hold(const struct offset_sync *sync, struct span group);
 /* Transactional commits in progress. */
 int64_t offset_sync_commits_count(const struct offset_sync *sync);
 /* False on a follower, and until a new leader has scanned all groups. */

@@ -132,25 +132,13 @@ const char *sync_task_format(struct sync_task *task, const char *format, ...)
     return text;
 }
 
-const char *sync_task_with_commands(struct sync_task *task, const char *sentences)
+const char *sync_task_with_grant(struct sync_task *task, const char *sentences)
 {
-    bool has_grant = task->grant.len > 0;
-    bool has_recovery = task->recovery_steps != NULL;
-    int grant_len = (int)task->grant.len;
-    const char *grant = (const char *)task->grant.data;
-    const char *text = sentences;
-    if (has_grant && has_recovery) {
-        /* They stay apart, since an operator who runs the grant may not want the reset. */
-        text = sync_task_format(task, "%s %s The grant is `%.*s`.", text, GRANT_ADVICE, grant_len,
-                                grant);
-    } else if (has_grant) {
-        text = sync_task_format(task, "%s %s Run: %.*s", text, GRANT_ADVICE, grant_len, grant);
+    if (task->grant.len == 0) {
+        return sentences;
     }
-    if (has_recovery) {
-        text = sync_task_format(task, "%s %s Run: %s", text, task->recovery_steps,
-                                task->recovery_command);
-    }
-    return text;
+    return sync_task_format(task, "%s %s Run: %.*s", sentences, GRANT_ADVICE, (int)task->grant.len,
+                            (const char *)task->grant.data);
 }
 
 void sync_task_add_caveat(struct sync_task *task, const char *text)

@@ -25,6 +25,7 @@ struct sync_task {
     struct request req; /* the creator may set the principal and client */
     bool is_cancelled;
     bool is_share_or_streams; /* set by kafka_group_find_type() */
+    bool holds_move;          /* set by move_hold_arm() */
     struct span caveat;       /* for the operator, if its move succeeds */
     struct span warning;      /* the reason and remedy of its last group_sync_warn() */
     const char *note;         /* sentences that group_sync_warn() appends, or NULL */
@@ -34,8 +35,6 @@ struct sync_task {
     /* Set by denial_report(), until the next request to Kafka. */
     const char *denied; /* such as "topic-denied topic=orders"; NULL: nothing */
     struct span grant;
-    /* Set by move_recovery_prepare(); NULL: there is nothing to recover. */
-    const char *recovery_steps, *recovery_command;
 
     void (*run)(struct sync_task *task);
     LIST_ENTRY(sync_task) link;
@@ -73,9 +72,9 @@ struct sync_task *sync_task_new(struct offset_sync *sync,
 /* Like sprintf(). The string lives as long as the task. */
 const char *sync_task_format(struct sync_task *task, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Returns [sentences] followed by the task's grant and recovery, if any. The commands come last,
- * so that they can be copied. */
-const char *sync_task_with_commands(struct sync_task *task, const char *sentences);
+/* Returns [sentences] followed by the task's grant, if any. The command comes last, so that it can
+ * be copied. */
+const char *sync_task_with_grant(struct sync_task *task, const char *sentences);
 /* Appends sentences to task->caveat. */
 void sync_task_add_caveat(struct sync_task *task, const char *text);
 

@@ -615,7 +615,7 @@ class Starts(Running):
     def test_a_cancellation_names_the_partitions(self, side, to):
         member = self.run_classic(side, 0, 1)
         dry_run = self.ctl("gateway", "move", self.group, "--to", to)
-        self.assertIn("cancelled or times out. The group had no offset in t/1.", dry_run)
+        self.assertIn("unless you cancel it. The group had no offset in t/1.", dry_run)
         self.begin(to, member)
         output = self.ctl("gateway", "move", self.group, "--to", side, "--execute")
         self.assertIn("no offset in t/1.", output)
@@ -696,11 +696,6 @@ class HungMember(Running):
         # On a busy machine, a move can time out before a heartbeat has seen it.
         wait_until(times_out_after_revocations, 20, self.cluster.tails)
         self.await_resumed()
-
-    @both_directions
-    def test_a_timeout_names_the_partitions(self, side, to):
-        self.run_classic(side, 0, 1)
-        self.assert_rejected(to, "gateway.move.timeout.ms. The group had no offset in t/1.")
 
     def test_the_group_stays_in_kafka(self):
         member = self.run_in_kafka(0)
