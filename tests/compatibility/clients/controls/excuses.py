@@ -253,9 +253,12 @@ def _reports_stale_by_itself(history, member, partition, until):
         is_slow = any(began < report.began < ended for _, began, ended in consumer.slow_calls)
         if not is_slow or not 0 <= until - report.began <= AFTERMATH_MS:
             continue
+        is_from_kafka = report.response.get("side") == "kafka"
+        lacks_kept = not set(report.response.get("assignment", ())) <= set(report["owned"])
+        if lacks_kept and not is_from_kafka:
+            continue  # Roster can tell that this list is stale
         if _leader_changed(history, granted, report.began):
             return True
-        is_from_kafka = report.response.get("side") == "kafka"
         if is_from_kafka and _has_cancelled_move(history, report.began):
             return True
         between = [call for call in consumer.calls if granted <= call.began < report.began]
@@ -272,8 +275,8 @@ def _reports_stale_by_itself(history, member, partition, until):
 
 def stale_report(history, violation):
     """After a cut heartbeat, a change of leader or a cancelled move, a KIP-848 client lists its
-    partitions without those whose on_assign has not ended (kafka.md). Kafka also takes that
-    for their release. A move then fences the member."""
+    partitions without those whose on_assign has not ended (kafka.md). Kafka takes that
+    for their release, and so does Roster if the list has all that the member is to keep. A move then fences the member."""
     if violation.rule not in (*KEPT, "lost"):
         return False
     if _consumer(history, violation).variant.protocol != KIP_848:

@@ -582,6 +582,15 @@ def test_stale_report(script, cause, is_excused):
     assert script.verdict() == {"exclusive (stale_report)" if is_excused else "exclusive"}
 
 
+@pytest.mark.parametrize(("side", "is_excused"), [("roster", False), ("kafka", True)])
+def test_stale_report_that_lacks_a_kept_partition(script, side, is_excused):
+    script.add("slow", member="m1", place="assign")
+    script.change_leader()
+    script.call("m1", owned=[], assignment=["t:1"], side=side)
+    script.start("m2", "t:0")
+    assert script.verdict() == {"exclusive (stale_report)" if is_excused else "exclusive"}
+
+
 @pytest.mark.parametrize(
     ("to", "side", "is_excused"),
     [("roster", "kafka", True), ("roster", "roster", False), ("kafka", "kafka", False)],

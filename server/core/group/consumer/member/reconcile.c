@@ -7,6 +7,19 @@ static bool has_released(const struct reconcile_input *input, const struct range
            (input->is_reported && range_set_is_disjoint(ranges, &input->reported));
 }
 
+/* Whether the list may be from before an assignment that the client already uses. A client lists
+ * new partitions only when its assignment callback has returned, but a failed heartbeat makes it
+ * send its former list meanwhile: R13 (lost responses).
+ *
+ * Such a list shows when it also lacks a part of [kept]. Ignoring it cannot hang the revocation,
+ * even if the response was lost instead: each response repeats [kept], so the list will change. */
+static bool is_report_stale(const struct reconcile_input *input,
+                            const struct range_set *kept,
+                            const struct range_set *in_flight)
+{
+    return in_flight->count > 0 && !range_set_is_subset(kept, &input->reported);
+}
+
 static struct range_set take_free(const struct reconcile_input *input,
                                   const struct range_set *wanted,
                                   struct arena *arena)
@@ -95,7 +108,8 @@ struct reconcile_outcome reconcile(const struct reconcile_input *input, struct a
     /* The absence of a partition that the client has never reported is ambiguous: it may have been
      * released, or the response that assigns it may be yet to be processed. */
     struct range_set in_flight = range_set_and(arena, &released, &input->unacknowledged);
-    if (!has_released(input, &surplus)) {
+    struct range_set kept = range_set_minus(arena, &input->owned, &surplus);
+    if (!has_released(input, &surplus) || is_report_stale(input, &kept, &in_flight)) {
         return revoke(input, &surplus, &in_flight, arena);
     }
     struct reconcile_outcome outcome =

@@ -10,7 +10,8 @@
  *
  * A response with unacknowledged partitions may still be in flight. If the member loses those, it
  * moves to the next epoch at once, but they stay in revocation until the client acknowledges that
- * epoch. If it unsubscribes from them, it keeps them until there is a next epoch.
+ * epoch. If it unsubscribes from them, it keeps them until there is a next epoch. A report that
+ * also lacks partitions which the member is to keep is stale, and releases no unacknowledged ones.
  *
  * A new incarnation (epoch 0) owns nothing, and revokes what the previous one held. It regains the
  * part that is in its target. The rest is freed when the client acknowledges its first epoch, so a
