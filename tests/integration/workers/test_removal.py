@@ -145,17 +145,25 @@ class Removal(worker_api.Case):
         self.wait(lambda: member.owned, 10, "it does not rejoin")
         self.assertEqual(member.errors[UNKNOWN_MEMBER_ID], 1)
 
-    def test_a_classic_consumer_has_a_lease_only_in_a_server_assigned_group(self):
+    def start_classic(self, **join):
         self.begin(shards=1)
-        for is_mixed in False, True:
-            member = groups.Member(self.cluster, "g", "m", session_ms=worker_api.SESSION_MS).open()
-            self.addCleanup(member.close)
-            groups.rebalance([member], [("jobs", 0)])
-            if is_mixed:
-                worker_api.Member(self.cluster).send_heartbeat()
-            response = http_api.post(
-                self.cluster, 1, "/v1/groups/g/remove-member", {"member": member.id}
-            )
-            self.assertEqual(response.json, {"member_id": member.id, "done": not is_mixed})
-            self.assertEqual(member.send_heartbeat(), UNKNOWN_MEMBER_ID)
+        member = groups.Member(self.cluster, "g", "m", session_ms=HALF_AN_HOUR_MS, **join).open()
+        self.addCleanup(member.close)
+        groups.rebalance([member], [("jobs", 0)])
+        return member
+
+    def test_a_member_of_a_classic_group_keeps_its_lease(self):
+        member = self.start_classic()
+        response = http_api.post(
+            self.cluster, 1, "/v1/groups/g/remove-member", {"member": member.id}
+        )
+        self.assertEqual(response.json, {"member_id": member.id, "done": False})
+        self.assertEqual(member.send_heartbeat(), UNKNOWN_MEMBER_ID)
         self.assertEqual(self.owners(), [member.id])
+
+    def test_a_member_with_a_custom_assignor_needs_force(self):
+        member = self.start_classic(protocols=[("mine", groups.subscription(["jobs"]))])
+        self.assertIn("may still be working", self.remove(member.id, status=REJECTED))
+        self.assertEqual(member.send_heartbeat(), 0)
+        self.force(member.id, "--execute")
+        self.assertEqual(member.send_heartbeat(), UNKNOWN_MEMBER_ID)

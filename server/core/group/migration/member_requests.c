@@ -2,7 +2,7 @@
  *
  * JoinGroup, SyncGroup, Heartbeat: group/classic/, or mixed_*.c for a consumer group.
  * JoinGroup for an empty group: upgrade.c if a policy or the topics need it, else downgrade.c.
- * LeaveGroup: group/classic/leave_group.c for both types.
+ * LeaveGroup: group/classic/leave_group.c for both types, after upgrade.c for an operator's.
  * ConsumerGroupHeartbeat: group/consumer/, or upgrade.c for a classic group.
  *
  * Only JoinGroup and ConsumerGroupHeartbeat create a missing group. */
@@ -23,6 +23,7 @@
 #include "server/core/request/group_claim.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
+#include "server/core/state/consumer/consumer_assignment.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group/group_policy.h"
 
@@ -261,6 +262,52 @@ static void log_missing_group(struct coordinator *c, const struct request *req)
     }
 }
 
+/* Whether the client of a classic group's member may be working. */
+static bool may_work(struct coordinator *c, const struct group *group, const struct member *member)
+{
+    if (!group_has_consumer_protocol(group)) {
+        return true;
+    }
+    struct arena *arena = &c->effects.arena;
+    struct range_set assigned =
+        consumer_assignment_read(c->state, group, member, CLASSIC_LIST_ASSIGNED, arena);
+    struct range_set owned =
+        consumer_assignment_read(c->state, group, member, CLASSIC_LIST_OWNED, arena);
+    return assigned.count + owned.count > 0;
+}
+
+/* Only a consumer group can keep a removed member's partitions until it has stopped (fencing.h).
+ * Kafka's own request is left as it is: tools send it for a static member that they have stopped,
+ * and it has no way to skip the wait. */
+static bool needs_upgrade_to_remove(struct coordinator *c,
+                                    const struct group *group,
+                                    const struct request *req)
+{
+    if (!req->is_operator || req->ends_lease || group->consumer != NULL) {
+        return false;
+    }
+    const struct leave_group_request *request = req->body;
+    for (int32_t i = 0; i < request->members_count; i++) {
+        const struct member *member = group_find_member(group, request->members[i].member_id);
+        if (member != NULL && may_work(c, group, member)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The handler runs again once the group is upgraded. */
+static void upgrade_to_remove(struct coordinator *c, struct group_slot *slot, struct request *req)
+{
+    struct request_error failure = upgrade_check_policy(c, slot, req);
+    if (failure.error == KAFKA_NONE) {
+        failure = upgrade_for_policy(c, slot, req);
+    }
+    if (failure.error != KAFKA_NONE) {
+        request_reject(c, req, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+    }
+}
+
 void leave_group_handle(struct coordinator *c, struct request *req)
 {
     const struct leave_group_request *request = req->body;
@@ -269,6 +316,10 @@ void leave_group_handle(struct coordinator *c, struct request *req)
         return;
     }
     struct group_slot *slot = state_group(c->state, request->group_id);
+    if (slot != NULL && needs_upgrade_to_remove(c, slot->committed, req)) {
+        upgrade_to_remove(c, slot, req);
+        return;
+    }
     if (slot != NULL) {
         leave_group(c, slot, req);
         return;

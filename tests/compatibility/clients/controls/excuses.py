@@ -64,16 +64,6 @@ def removed_by_operator(history, violation):
     )
 
 
-def removed_from_classic_group(history, violation):
-    """A group whose members assign frees the partitions of a removed member at once, as Kafka does
-    (docs/operations/runbook.md)."""
-    return violation.rule in KEPT and any(
-        removal["target"] == violation.member and _follows(violation, removal.began)
-        for removal in history.controls("remove")
-        if removal["group_type"] == "classic"
-    )
-
-
 def _has_error(history, violation, libraries, pattern):
     """Whether the violation is such an error of such a library, or the loss that comes with it."""
     if violation.rule not in FENCED:
@@ -474,7 +464,6 @@ def metadata_age(history, violation):
 
 EXCUSES = [
     removed_by_operator,
-    removed_from_classic_group,
     session_ends_with_node,
     former_leader_asked,
     upgrade_rejected,

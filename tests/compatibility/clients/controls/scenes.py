@@ -47,6 +47,12 @@ def slow_assign_transfer(variant):
     return {"steps": [*_joined_while_slow(variant), ("transfer_leader",)]}
 
 
+def removed_while_slow(variant):
+    """An operator removes a member in the middle of a long job."""
+    steps = [*_pair(variant), ("slow", "m1", "poll", SLOW_S - 4), ("await_slow", "m1")]
+    return {"steps": [*steps, ("remove", "m1")]}
+
+
 def seek(variant):
     """Seeks back in a settled group. The first seek waits for on_revoke for longer than the
     assignment interval, so the next assignment follows the release within one round trip."""
@@ -130,6 +136,7 @@ SCENES = {
         slow_assign_gateway,
         slow_assign_cut,
         slow_assign_transfer,
+        removed_while_slow,
         seek,
         lost_sync,
         lost_sync_in_seek,
@@ -144,6 +151,9 @@ SCENES = {
 SENSITIVE = [
     ("slow_assign", "confluent-kafka-new"),
     ("slow_assign_seek", "java-new"),
+    ("slow_assign_transfer", "confluent-kafka-new"),
+    ("slow_assign_transfer", "java-new"),
+    ("removed_while_slow", "confluent-kafka"),
     ("slow_assign_gateway", "confluent-kafka-new"),
     ("seek", "confluent-kafka-cooperative"),
     ("seek", "kafka-python"),

@@ -371,8 +371,7 @@ class Stage:
 
     async def remove(self, member):
         """Removes the member from the group. Its process goes on, and joins again."""
-        group_type = await self._group_type()
-        fields = {**self._identify(member), "group_type": group_type}
+        fields = self._identify(member)
         request = "POST", "remove-member", {"member": fields["member_id"]}
         await self.admin.control("remove", fields, request, ("remove", member))
 

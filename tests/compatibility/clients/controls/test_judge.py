@@ -282,18 +282,14 @@ def test_range_keeps_partitions_together(owners, verdict):
     ("target", "verdict"), [("m1", "lost (removed_by_operator)"), ("m2", "lost")]
 )
 def test_removed_by_operator(script, target, verdict):
-    script.control("remove", None, target=target, member_id=target, group_type="consumer")
+    script.control("remove", None, target=target, member_id=target)
     script.add("lost", member="m1", partitions=["t:0"])
     assert script.verdict() == {verdict}
 
 
-@pytest.mark.parametrize(
-    ("group_type", "verdict"),
-    [("classic", "remove (removed_from_classic_group)"), ("consumer", "remove")],
-)
-def test_removed_from_classic_group(script, group_type, verdict):
-    script.control("remove", target="m1", member_id="m1", group_type=group_type)
-    assert script.verdict() == {verdict}
+def test_removed_while_it_works(script):
+    script.control("remove", target="m1", member_id="m1")
+    assert script.verdict() == {"remove"}
 
 
 def stop_node(script):
@@ -557,7 +553,7 @@ def test_session_expired(script, silence_s, verdict):
 )
 def test_a_removed_member_cannot_renew_its_session(script, is_removed, verdict):
     if is_removed:
-        script.control("remove", None, target="m1", member_id="m1", group_type="consumer")
+        script.control("remove", None, target="m1", member_id="m1")
     script.wait(2)
     script.call("m1", error=UNKNOWN_MEMBER_ID)
     script.wait(14)
