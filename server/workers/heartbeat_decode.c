@@ -95,6 +95,19 @@ static bool read_draining(struct exchange *exchange,
     return true;
 }
 
+static bool read_rejoin(struct exchange *exchange,
+                        yyjson_val *json,
+                        struct worker_heartbeat_request *req)
+{
+    if (!body_flag(exchange, json, "rejoin", &req->rejoin)) {
+        return false;
+    }
+    if (req->rejoin) {
+        req->wall_ms = clock_wall_ms(); /* for the cluster's age */
+    }
+    return true;
+}
+
 /* The coordinator does not know the cluster's identity, so it is told only of other clusters. */
 static bool read_former_cluster(struct exchange *exchange,
                                 yyjson_val *json,
@@ -413,7 +426,7 @@ static bool read_intent(struct exchange *exchange,
                         yyjson_val *json,
                         struct worker_heartbeat_request *req)
 {
-    if (!body_flag(exchange, json, "rejoin", &req->rejoin)) {
+    if (!read_rejoin(exchange, json, req)) {
         return false;
     }
     if (!read_former_cluster(exchange, json, req)) {

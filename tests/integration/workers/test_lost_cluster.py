@@ -42,6 +42,17 @@ class LostCluster(worker_api.Case):
         )
         return bool(policy.json["pauses"])
 
+    def test_only_a_new_worker_joins_before_the_old_leases_end(self):
+        self.begin(shards=1)
+        session = {"session_timeout_ms": 1_800_000}
+        standby = worker_api.Member(self.cluster, "g")
+        response = worker_api.call(
+            self.cluster, "PUT", standby.path, standby.body(rejoin=True, **session)
+        )
+        self.assert_rejected(response, 409, "This cluster is new")
+        response = worker_api.call(self.cluster, "PUT", standby.path, standby.body(**session))
+        self.assertEqual(response.status, 200)
+
     def test_a_running_worker_waits_for_the_import(self):
         self.begin(settings=SETTINGS, shards=1)
         lost = self.work_until(5)

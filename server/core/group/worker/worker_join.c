@@ -9,6 +9,7 @@
 #include "server/core/group/runtime/rebalance_limiter.h"
 #include "server/core/group/worker/departed.h"
 #include "server/core/group/worker/worker_heartbeat.h"
+#include "server/core/state/consumer/owner_epoch.h"
 #include "server/core/state/group/group_policy.h"
 
 static struct span null_if_empty(struct span text)
@@ -162,6 +163,29 @@ static bool may_join(const struct worker_heartbeat *hb)
     return !departed_has(hb->c, request->group_id, request->member_id);
 }
 
+/* A cluster that has replaced a lost one knows nothing of the leases that may still run there. They
+ * end within a session, and a worker that rejoins may have been waiting for one of their shards:
+ * R24 (worker leases). The base of the owner epochs is the time at which the cluster began. */
+static struct request_error check_cluster_age(const struct worker_heartbeat *hb)
+{
+    const struct worker_heartbeat_request *request = hb->request;
+    if (!request->rejoin) {
+        return REQUEST_ERROR_NONE;
+    }
+    uint64_t began = state_totals(hb->c->state)->epoch_base;
+    uint64_t now = owner_epoch_base(request->wall_ms, 0);
+    uint64_t session_ago = owner_epoch_base(request->wall_ms - request->session_timeout_ms, 0);
+    /* A beginning in the future shows a wrong clock, for which the worker must not wait. */
+    bool is_young = session_ago < began && began <= now;
+    if (!is_young) {
+        return REQUEST_ERROR_NONE;
+    }
+    return response_format_error(
+        hb->req, KAFKA_INCONSISTENT_CLUSTER_ID,
+        "This cluster is new, so leases of its predecessor may still run. The worker is admitted "
+        "when the cluster is one session timeout old.");
+}
+
 /* The worker retries after this error, so it goes on once its own cluster has the address again:
  * R36 (origin). [slot] may be NULL. */
 static struct request_error check_origin(const struct worker_heartbeat *hb,
@@ -194,6 +218,9 @@ void worker_join(struct worker_heartbeat *hb, struct group_slot *slot)
     struct request_error failure = worker_check_join(hb);
     if (failure.error == KAFKA_NONE) {
         failure = check_origin(hb, slot);
+    }
+    if (failure.error == KAFKA_NONE) {
+        failure = check_cluster_age(hb);
     }
     if (failure.error != KAFKA_NONE) {
         worker_respond_error(hb, failure);
