@@ -135,6 +135,7 @@ add_library(server STATIC
     kafka/cut_off.c
     kafka/dispatch.c
     kafka/hidden_join.c
+    kafka/request_library.c
     net/addresses.c
     net/conn.c
     net/conn_input.c

@@ -12,6 +12,7 @@ enum client_library {
     LIBRARY_LIBRDKAFKA,
     LIBRARY_OLD_LIBRDKAFKA, /* before 2.10, or of an unknown release */
     LIBRARY_FRANZ_GO,
+    LIBRARY_PLATFORMATIC,
     LIBRARY_OTHER
 };
 

@@ -142,6 +142,9 @@ enum client_library api_versions_library(const struct api_versions_request *requ
     if (span_equal(name, SPAN_LITERAL("kgo"))) {
         return LIBRARY_FRANZ_GO;
     }
+    if (span_equal(name, SPAN_LITERAL("platformatic-kafka"))) {
+        return LIBRARY_PLATFORMATIC;
+    }
     if (is_librdkafka(request)) {
         return is_old_librdkafka(request->client_software_version) ? LIBRARY_OLD_LIBRDKAFKA
                                                                    : LIBRARY_LIBRDKAFKA;

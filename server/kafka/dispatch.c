@@ -12,6 +12,7 @@
 #include "server/kafka/api_versions.h"
 #include "server/kafka/cut_off.h"
 #include "server/kafka/hidden_join.h"
+#include "server/kafka/request_library.h"
 #include "server/kafka/txn_offset_commit.h"
 #include "server/net/conn_memory.h"
 #include "server/net/conn_pipeline.h"
@@ -447,6 +448,7 @@ static void decode_request(struct dispatch_op *op, struct yield *yield)
     if (op->error != CODEC_OK) {
         return;
     }
+    req->library = request_library(&op->request->conn->memo, req);
 
     /* These steps grow with the request, so they run here, where a large one can yield. */
     const struct dispatch_auth *login = &op->dispatch->login;

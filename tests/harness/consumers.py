@@ -256,7 +256,9 @@ class Member:
         self.names, self.regex, self.assignor = list(names), regex, assignor
         self.rebalance_ms, self.asks_owner_epochs = rebalance_ms, asks_owner_epochs
         self.on_revoked, self.on_assigned, self.on_lost = on_revoked, on_assigned, on_lost
-        self.id = member_id or str(uuid.uuid4())
+        self.id = (
+            member_id or uuid.uuid4().hex
+        )  # with dashes, it would pass for @platformatic/kafka
         self.epoch = 0
         self.owned = set()
         self.numbers = {}  # {partition: owner epoch}

@@ -35,6 +35,10 @@ void commit_check_log_limit(struct coordinator *c, const struct request *req, co
 /* Counts and logs a commit from an unknown member or with a stale epoch. */
 void commit_check_log_fenced(struct coordinator *c, const struct request *req, int16_t error);
 
+/* What happens to the entries of this member's commit that lower an offset. */
+enum rewind_policy commit_records_rewind_policy(const struct coordinator *c,
+                                                const struct request *req);
+
 /* Notes a commit, or a transaction's offsets, that has got [error] as a whole. */
 void commit_faults_note_error(struct coordinator *c, const struct request *req, int16_t error);
 /* Notes the first entry that was rejected or ignored. Call it when the response is complete.

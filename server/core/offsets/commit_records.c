@@ -108,6 +108,23 @@ static int64_t retention_of(const struct offset_commit_request *request)
     return min(request->retention_time_ms, OFFSET_RETENTION_MAX_MS);
 }
 
+/* The auto-commit of these libraries sends only the offsets of records that were read, and there
+ * are none. Those of Java and franz-go also repeat the position at which they have started. */
+static bool commits_only_on_purpose(enum client_library library)
+{
+    return library == LIBRARY_LIBRDKAFKA || library == LIBRARY_OLD_LIBRDKAFKA ||
+           library == LIBRARY_SARAMA;
+}
+
+enum rewind_policy commit_records_rewind_policy(const struct coordinator *c,
+                                                const struct request *req)
+{
+    if (c->limits.rewind_policy == REWIND_IGNORE && commits_only_on_purpose(req->library)) {
+        return REWIND_ALLOW;
+    }
+    return c->limits.rewind_policy;
+}
+
 /* Returns how many of the offsets are new to the group. */
 static int64_t fill_record(struct coordinator *c,
                            struct request *req,
@@ -122,7 +139,7 @@ static int64_t fill_record(struct coordinator *c,
     record->member = commit->member;
     record->generation = request->generation_id_or_member_epoch;
     record->retention_ms = retention_of(request);
-    record->rewind_policy = (int8_t)c->limits.rewind_policy;
+    record->rewind_policy = (int8_t)commit_records_rewind_policy(c, req);
     record->topics = arena_alloc(req->arena, sizeof *record->topics * count);
 
     /* A topic without accepted offsets is left out, and the next one takes its place. */

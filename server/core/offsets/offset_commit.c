@@ -306,7 +306,7 @@ static bool waits_for_apply(struct coordinator *c,
                             const struct group *group,
                             const struct commit *commit)
 {
-    bool may_rewind = commit->member == 0 || c->limits.rewind_policy == REWIND_ALLOW;
+    bool may_rewind = commit->member == 0 || commit_records_rewind_policy(c, req) == REWIND_ALLOW;
     if (!may_rewind || group == NULL || group_shards_of(group)->granted.count == 0) {
         return false;
     }

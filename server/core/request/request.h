@@ -10,6 +10,7 @@
 
 #include "rpc/base/arena.h"
 #include "rpc/base/span.h"
+#include "rpc/kafka/client_info.h"
 #include "server/core/containers/fair_share.h"
 #include "server/core/request/principal.h"
 #include "server/core/request/reservation.h"
@@ -75,6 +76,7 @@ struct request {
     struct span client_id;       /* from the request header; empty if that has none */
     struct span client_host;     /* the address with a leading "/", as Kafka shows it */
     struct principal *principal; /* the server holds a reference; NULL: the node itself */
+    enum client_library library;
 
     /* How to serve it. */
     struct arena *arena; /* for the response and the handler's temporary data */

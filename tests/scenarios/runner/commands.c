@@ -15,6 +15,7 @@
 #include "server/core/state/records/record.h"
 #include "server/core/state/state.h"
 #include "server/core/topics/shard_requests.h"
+#include "server/kafka/api_versions.h"
 #include "tests/scenarios/runner/parse.h"
 #include "tests/scenarios/runner/print.h"
 
@@ -158,6 +159,10 @@ static void run_request(struct command *cmd, int16_t key)
             any = true;
         } else if (parse_prefix(&cmd->p, "user=")) {
             req->req.principal = world_principal(cmd->w, parse_text(&cmd->p));
+            any = true;
+        } else if (parse_prefix(&cmd->p, "library=")) {
+            struct api_versions_request named = {.client_software_name = parse_text(&cmd->p)};
+            req->req.library = api_versions_library(&named);
             any = true;
         } else if (parse_prefix(&cmd->p, "leaves_topics")) {
             req->req.leaves_topics = true;
