@@ -305,6 +305,7 @@ add_library(core STATIC
     topics/shard_sync.c
     topics/sync_list.c
     topics/sync_plan.c
+    topics/topic_growth.c
     topics/topics.c
     topics/unlisted_expiry.c
     view/group_view.c

@@ -28,6 +28,7 @@
 #include "server/core/topics/reclaim.h"
 #include "server/core/topics/retirement.h"
 #include "server/core/topics/shard_returns.h"
+#include "server/core/topics/topic_growth.h"
 #include "server/core/topics/unlisted_expiry.h"
 
 /* The shortest record has a type, a version and one field. */
@@ -90,6 +91,12 @@ static void shard_resumed(void *ctx, const struct topic *topic, int32_t partitio
     shard_returns_add(c->shard_returns, topic->id, partition, c->now_ms);
 }
 
+static void topic_grown(void *ctx, const struct topic *topic, int32_t old_count)
+{
+    struct coordinator *c = ctx;
+    topic_growth_add(c->topic_growth, topic->id, old_count, topic->partitions_count, c->now_ms);
+}
+
 static void topic_deleted(void *ctx)
 {
     expiry_schedule_early(ctx);
@@ -104,6 +111,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
                                                .rewind_ignored = rewind_ignored,
                                                .cutover_changed = cutover_changed,
                                                .shard_resumed = shard_resumed,
+                                               .topic_grown = topic_grown,
                                                .topic_deleted = topic_deleted};
     struct coordinator *c = memory_new(sizeof *c);
     c->limits = *limits;
@@ -130,6 +138,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     /* These start no timers, and do not depend on each other. */
     c->offset_history = offset_history_new();
     c->shard_returns = shard_returns_new();
+    c->topic_growth = topic_growth_new();
     costly_writes_init(c);
     expiry_init(c);
     retirement_init(c);
@@ -155,6 +164,7 @@ void coordinator_free(struct coordinator *c)
     retirement_close(c);
     unlisted_expiry_close(c);
     shard_returns_free(c->shard_returns);
+    topic_growth_free(c->topic_growth);
     reclaim_close(c);
     nodes_close(c);
     long_poll_close(c);

@@ -60,6 +60,7 @@ enum {
     LIMIT_SYNC_NAMES = 100000,         /* in one list */
     LIMIT_SYNC_STREAM_SHARDS = 20000,  /* in one listing of a stream */
     LIMIT_SYNC_BATCH = 1000,           /* none: shards that a sync changes with one log entry */
+    LIMIT_METADATA_CACHE_MS = 6000,    /* none: a client's 5 s, plus a follower's lag */
     LIMIT_RETURN_TOPICS = 64,          /* none: topics whose returning shards are noticed */
     LIMIT_RETURN_GAP_MS = 900000,      /* none: a longer gap ends a series of returns */
     LIMIT_SHARD_WAITS = 1000,          /* none: further deletions complete without waiting */

@@ -58,7 +58,7 @@ def body_for(method, path, topic="jobs"):
     if path.endswith("/owner-epoch") and method == "PUT":
         return {"owner_epoch": 1 if topic == "new" else 2**53}
     if path.endswith("/feature-level"):
-        return {"feature_level": 2 if topic == "new" else 3}
+        return {"feature_level": 3 if topic == "new" else 4}
     if path.endswith("/partitions"):
         return {"partition_count": 9}
     if path.endswith("/shards") and method == "PUT":

@@ -126,6 +126,7 @@ struct coordinator {
     struct retirement *retirement;           /* topics/retirement.c */
     struct unlisted_expiry *unlisted_expiry; /* topics/unlisted_expiry.c */
     struct shard_returns *shard_returns;     /* topics/shard_returns.c */
+    struct topic_growth *topic_growth;       /* topics/topic_growth.c */
     struct latest_lists *latest_lists;       /* topics/latest_lists.c */
     struct reclaim *reclaim;                 /* topics/reclaim.c */
     struct import_waits *import_waits;       /* gateway/import_waits.c */

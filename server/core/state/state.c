@@ -502,11 +502,15 @@ struct topic *state_edit_topic(struct state *state, const struct topic *topic)
 void state_grow_topic(struct state *state, struct topic *topic, int32_t partitions_count)
 {
     uint64_t head = topic_head_hash(topic);
+    int32_t old_count = topic->partitions_count;
     state_count_usage(state, topic->creator, usage_of_topic(topic), -1);
     topic_grow(&state->cow, topic, partitions_count);
     topic->version = state->totals.index;
     state_count_usage(state, topic->creator, usage_of_topic(topic), 1);
     state_rehash_topic(state, topic, topic_head_hash(topic) - head);
+    if (partitions_count > old_count && state->events.topic_grown != NULL) {
+        state->events.topic_grown(state->events_ctx, topic, old_count);
+    }
 }
 
 void state_update_topic(struct state *state, struct topic *topic)

@@ -139,6 +139,8 @@ struct state_events {
     void (*cutover_changed)(void *ctx, const struct group *group);
     /* An unlisted shard has become live again. */
     void (*shard_resumed)(void *ctx, const struct topic *topic, int32_t partition);
+    /* The topic had only [old_count] partitions before. */
+    void (*topic_grown)(void *ctx, const struct topic *topic, int32_t old_count);
     void (*topic_deleted)(void *ctx); /* Its offsets remain until they expire. */
 };
 /* When the state is replaced or freed, group_deleted is called for each slot with a runtime. */

@@ -21,7 +21,9 @@ END = 100_000
 AUTO_COMMIT_S = 6  # longer than every client's interval
 DEFAULTS = {"auto_commit": "true", "set.auto.offset.reset": "latest"}
 USUAL = [*(client.name for client in clients.CURRENT), "java-new", "aiokafka"]
+USUAL += ["sarama", "platformatic", "platformatic-new"]
 WITHOUT_RANGE = {"kafkajs", "franz-go", "aiokafka", "platformatic"}  # prefer another assignor
+REWINDING = ("librdkafka", "sarama")  # as the library's release names it
 
 
 async def admin(group, method, path, body):
@@ -60,6 +62,35 @@ async def backlog(group):
     await member.request("commit", offsets={f"{topic}:0": 1700})
     await member.leave()
     assert await stored(group) == {(topic, 0): 1700}, "its progress is undone"
+
+
+def logged(group, event):
+    cluster = group.cluster
+    lines = [line for i in cluster.ids for line in cluster.log(i).read_text().splitlines()]
+    return [line for line in lines if f"{event} group={group.group} " in line]
+
+
+async def rewind(group):
+    """The application's lower offset is stored for some libraries. No auto-commit lowers one, also
+    not for a moment or in a rebalance, which only the log shows."""
+    topic = await group.topic("jobs", 2)
+    partitions = [f"{topic}:0", f"{topic}:1"]
+    member = await group.start("a", **DEFAULTS)
+    await group.settle("one member joined")
+    await member.request("commit", offsets=dict.fromkeys(partitions, 1700))
+    await asyncio.sleep(AUTO_COMMIT_S)
+    other = await group.start("b", **DEFAULTS)
+    await group.settle("another member joined")
+    await asyncio.sleep(AUTO_COMMIT_S)
+    await other.leave()
+    await group.settle("it left")
+    assert not logged(group, "offset_rewound"), "an auto-commit has lowered an offset"
+
+    await member.request("commit", offsets={partitions[0]: 900})
+    await member.leave()
+    library = next(e["library"] for e in group.record.events if e["event"] == "ready")
+    is_stored = any(name in library for name in REWINDING)
+    assert (await stored(group))[topic, 0] == (900 if is_stored else 1700), "the wrong one stays"
 
 
 async def latest(group):
@@ -124,9 +155,7 @@ async def names(group):
     await admin(group, "POST", f"topics/{topic}/shards", changes)
     group.topics[topic] = 3
     group.consumed.append(f"{topic}:1")
-    # With its default cache, platformatic ends at a new shard (README.md).
-    cache = {"metadata_ms": 0} if group.client.name.startswith("platformatic") else {}
-    await group.start("a", **DEFAULTS, **cache)
+    await group.start("a", **DEFAULTS)
     await until_shared(group, group.consumed)
     await group.settle("one member joined")
 
@@ -134,6 +163,25 @@ async def names(group):
         await admin(group, "POST", f"topics/{topic}/shards", {"create": [name]})
         group.topics[topic] += 1
         await group.settle("a shard was created")
+
+
+async def growth(group):
+    """A new shard stops only the member that gets it."""
+    topic = f"{group.group}-bots"
+    await admin(group, "POST", f"topics/{topic}/shards", {"create": ["alice", "bob", "carol"]})
+    group.topics[topic] = 3
+    for name in "abc":
+        await group.start(name, **DEFAULTS)
+    await until_shared(group, [])
+    await group.settle("three members joined")
+
+    seen = len(group.record.events)
+    await admin(group, "POST", f"topics/{topic}/shards", {"create": ["dave"]})
+    group.topics[topic] += 1
+    await group.settle("a shard was created")
+    await asyncio.sleep(AUTO_COMMIT_S)
+    changes = [e for e in group.record.events[seen:] if e["event"] in ("assigned", "revoked")]
+    assert len({event["member"] for event in changes}) == 1, "others were called back"
 
 
 async def play(case, client, cluster, directory):
@@ -165,7 +213,7 @@ async def play_all(case, wanted, directory):
             await proxy.close()
 
 
-@pytest.mark.parametrize("case", [backlog, latest, split, names])
+@pytest.mark.parametrize("case", [backlog, rewind, latest, split, names, growth])
 def test_defaults(case, pytestconfig):
     wanted = runner.chosen(runner.Options(pytestconfig.option.clients or USUAL))
     runner.install(wanted)

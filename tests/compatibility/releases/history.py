@@ -421,6 +421,7 @@ def migrated_groups(log):
             reason="started",
             **classic_member("first"),
         )
+        log.write("consumer_target", group=group, epoch=2, assignor="range")
     log.write(
         "group_downgraded",
         group=group,

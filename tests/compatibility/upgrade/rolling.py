@@ -6,13 +6,15 @@ import signal
 import subprocess
 
 from tests.compatibility.upgrade.load import JOB, Load, leave_during_a_rebalance
-from tests.harness import base, http_api, worker_api
+from tests.harness import base, consumers, groups, http_api, worker_api
 from tests.harness.lifecycle import LifecycleTest
 from tests.harness.programs import rosterctl
 
 SMALL_LOG = {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 4096}
 MESSAGE_BYTES = 128 << 10  # where a leader cuts a message: raftlog/peer/peer_message.h
 FILLER_BYTES = 4000
+KEPT_EPOCH_LEVEL = 3  # FEATURE_LEVEL_PLACEMENT
+REBALANCE_IN_PROGRESS = 27
 
 
 class UpgradeTest(LifecycleTest):
@@ -102,6 +104,19 @@ class UpgradeTest(LifecycleTest):
         self.assertEqual(shards["jobs/0"]["offset"], 70)
         worker.leave()
 
+    def pass_a_classic_member(self, name, topic):
+        """A new target leaves a classic member's partitions alone. Whether it is called back
+        depends on the cluster's level, and not on a node's release."""
+        member = groups.Member(self.cluster, name, "m", session_ms=600_000).open()
+        self.addCleanup(member.close)
+        groups.rebalance([member], [("jobs", 0), ("jobs", 1)])
+        other = consumers.Member(self.cluster, name, "n", names=[topic])
+        self.addCleanup(other.close)
+        consumers.settle([other], 2)
+        keeps_epoch = self.levels()["feature_level"] >= KEPT_EPOCH_LEVEL
+        error = self.call(lambda client: client.heartbeat(name, member.generation, member.id))
+        self.assertEqual(error, 0 if keeps_epoch else REBALANCE_IN_PROGRESS)
+
     def work(self):
         """Causes many kinds of records, and a snapshot if the pass has any. The first members must
         notice nothing, and all nodes must come to the same state."""
@@ -113,6 +128,7 @@ class UpgradeTest(LifecycleTest):
         self.classic(name)
         self.note_history_length(name + "-left")
         self.join_from_another_cluster(name + "-moved")
+        self.pass_a_classic_member(name + "-mixed", name)
         if self.takes_snapshots:
             self.force_snapshots()
         self.assigned(name + "-assigned", 2).leave()

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "server/core/state/node.h"
+#include "server/core/state/records/feature_level.h"
 #include "server/core/state/records/record.h"
 #include "tests/simulation/cluster/clients/standalone.h"
 #include "tests/simulation/cluster/oracle/oracle.h"
@@ -548,9 +550,31 @@ void cluster_crash(struct sim *sim, int machine, bool is_committed)
     wire_crashed(sim, machine);
 }
 
+static void register_machines(struct sim *sim, struct coordinator *core)
+{
+    struct node_listener listener = {
+        .name = SPAN_LITERAL("PLAINTEXT"), .host = SPAN_LITERAL("node"), .port = 9092};
+    struct node description = {.rack = SPAN_NULL,
+                               .listeners = &listener,
+                               .listeners_count = 1,
+                               .feature_level = feature_level_highest};
+    struct buf registration = BUF_EMPTY;
+    node_encode_registration(&description, &registration);
+    for (uint64_t id = 1; id <= MACHINES; id++) {
+        coordinator_node(core, id, buf_span(&registration), sim->now_ms);
+    }
+    buf_close(&registration);
+}
+
+/* Without registrations a cluster stays at the first feature level, as before `upgrade finish`. The
+ * even seeds run at the highest one. */
 static struct coordinator *new_coordinator(struct sim *sim, int machine)
 {
-    return coordinator_new(&sim->options.limits, (uint64_t)machine + 1);
+    struct coordinator *core = coordinator_new(&sim->options.limits, (uint64_t)machine + 1);
+    if (sim->seed % 2 == 0) {
+        register_machines(sim, core);
+    }
+    return core;
 }
 
 void cluster_restart(struct sim *sim, int machine)

@@ -63,6 +63,7 @@ struct consumer_runtime {
     uint64_t common;
     uint32_t common_changes;
 
+    int32_t downgrade_epoch; /* a downgrade needs all members at this epoch; 0: none is due */
     int32_t counted_epoch;
     struct consumer_batch batch;
     struct balance balance;

@@ -85,6 +85,23 @@ static bool is_due(const struct coordinator *c, const struct group_runtime *runt
     return fits && !group_policy_affects_assignment(c->state, group);
 }
 
+/* A reconciled member may have kept an older epoch. A classic group would reject its heartbeats and
+ * commits, as those of a past generation. */
+static bool has_one_epoch(const struct group *group)
+{
+    for (int32_t i = 0; i < group->members_count; i++) {
+        if (group->members[i]->consumer->epoch != group->generation) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool downgrade_awaits_member(const struct group_runtime *runtime, const struct member *member)
+{
+    return member->consumer->epoch < runtime->consumer->downgrade_epoch;
+}
+
 static void downgraded(struct coordinator *c,
                        struct group_runtime *runtime,
                        const struct write_result *outcome)
@@ -122,6 +139,11 @@ void downgrade_group(struct coordinator *c, struct group_runtime *runtime)
     if (needs_server_assignment(c, group)) {
         return;
     }
+    if (!has_one_epoch(group)) {
+        runtime->consumer->downgrade_epoch = group->generation;
+        return;
+    }
+
     struct session_view *views = session_views(c, runtime, &count);
     struct span name = protocol_vote(views, count);
     if (span_is_null(name)) {

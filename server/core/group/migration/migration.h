@@ -56,6 +56,8 @@ void downgrade_empty(struct coordinator *c, struct group_slot *slot, struct requ
 /* Downgrades an idle group if all members use the classic protocol and are reconciled, and their
  * topics have not changed since the group has had classic members. */
 void downgrade_group(struct coordinator *c, struct group_runtime *runtime);
+/* Whether the member must take the group's epoch for that, although it is reconciled. */
+bool downgrade_awaits_member(const struct group_runtime *runtime, const struct member *member);
 
 /* ---- mixed_join.c, mixed_sync.c, mixed_heartbeat.c ---- */
 

@@ -10,6 +10,7 @@
 #include "server/core/request/response.h"
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/group_routes.h"
+#include "server/core/topics/topic_growth.h"
 
 /* Whether no other member holds any partition of the target. */
 static bool is_released(const struct group *group, const struct member *member)
@@ -30,16 +31,56 @@ static bool is_released(const struct group *group, const struct member *member)
     return true;
 }
 
+/* Whether a rejoin would gain nothing yet, because all that the member lacks is too new for its
+ * client (topic_growth.h). */
+static bool awaits_only_metadata(struct coordinator *c,
+                                 const struct member_session *session,
+                                 const struct member *member)
+{
+    struct arena *arena = &c->effects.arena;
+    struct range_set owned = range_set_of_assigned(arena, consumer_owned(member));
+    struct range_set target = consumer_subscribed(c->state, session->runtime->slot->committed,
+                                                  member, consumer_target_of(member), arena);
+    struct range_set lacking = range_set_minus(arena, &target, &owned);
+    for (int32_t i = 0; i < lacking.count; i++) {
+        int32_t first_new =
+            topic_growth_first_new(c->topic_growth, session->consumer->progress.library,
+                                   lacking.ranges[i].topic, c->now_ms);
+        if (lacking.ranges[i].first < first_new) {
+            return false;
+        }
+    }
+    return lacking.count > 0;
+}
+
+/* Whether the client must rejoin for the assignment epoch. */
+static bool needs_new_epoch(const struct member_session *session, const struct member *member)
+{
+    const struct group *group = session->runtime->slot->committed;
+    if (member->consumer->epoch == group->consumer->assignment_epoch) {
+        return false;
+    }
+    /* The target may have changed back since the client was told to rejoin. If it has missed that
+     * response, only another one keeps the running timeout from removing it. */
+    bool is_awaited = deadline_is_set(&session->consumer->revoke_due) ||
+                      downgrade_awaits_member(session->runtime, member);
+    return is_awaited || !consumer_is_reconciled(group, member);
+}
+
 /* A classic client learns of an assignment only by rejoining, for which an eager one stops all
  * work. So a member that waits for partitions rejoins for them only when all of them are free. */
-static bool must_rejoin(const struct group *group, const struct member *member)
+static bool must_rejoin(struct coordinator *c,
+                        const struct member_session *session,
+                        const struct member *member)
 {
-    const struct consumer_member *consumer = member->consumer;
-    bool has_new_target = consumer->epoch < group->consumer->assignment_epoch;
-    if (has_new_target || consumer->state == CONSUMER_UNREVOKED) {
+    enum consumer_state state = member->consumer->state;
+    if (state == CONSUMER_UNREVOKED || needs_new_epoch(session, member)) {
         return true;
     }
-    return consumer->state == CONSUMER_UNRELEASED && is_released(group, member);
+    if (state != CONSUMER_UNRELEASED || !is_released(session->runtime->slot->committed, member)) {
+        return false;
+    }
+    return !awaits_only_metadata(c, session, member);
 }
 
 void mixed_heartbeat(struct coordinator *c, struct group_slot *slot, struct request *req)
@@ -73,7 +114,7 @@ void mixed_heartbeat(struct coordinator *c, struct group_slot *slot, struct requ
     consumer_runtime_charge(c, member);
     c->counters.heartbeats++;
 
-    if (must_rejoin(group, member) || session->consumer->progress.has_ignored_subscription) {
+    if (must_rejoin(c, session, member) || session->consumer->progress.has_ignored_subscription) {
         /* Heartbeats alone must not let a stuck client keep partitions that it has to revoke. */
         mixed_join_start_timeout(c, session, member);
         request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS);

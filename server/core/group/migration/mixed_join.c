@@ -106,13 +106,15 @@ static void advance(struct coordinator *c,
 {
     const struct group *group = runtime->slot->committed;
     struct member_session *session = session_of(runtime, member);
+    session->consumer->progress.library = req->library;
     /* The handler runs again when its record is applied, and must not take a second step then.
      * An applied step leaves the epoch above 0. At 0, the record had no effect or a later join has
      * reset the member, which still needs its first step. */
     bool has_advanced = (req->done & STEP_ADVANCED) != 0 && member->consumer->epoch != 0;
     /* A member that has changed its subscription may have to revoke the topics that it dropped,
      * even before there is a new target. */
-    bool is_settled = consumer_is_reconciled(group, member) && (req->done & STEP_CHANGED) == 0;
+    bool is_settled = consumer_is_reconciled(group, member) && (req->done & STEP_CHANGED) == 0 &&
+                      !downgrade_awaits_member(runtime, member);
     if (has_advanced || is_settled) {
         respond(c, session, member, req);
         return;
@@ -127,6 +129,7 @@ static void advance(struct coordinator *c,
     struct consumer_report report = {
         .is_given = !may_be_late,
         .partitions = classic_joiner_report(joiner, c),
+        .library = req->library,
     };
     struct reconcile_outcome outcome = consumer_advance_compute(c, group, NULL, member, &report);
     if (!outcome.is_changed) {

@@ -41,6 +41,7 @@ struct client_progress {
     uint32_t unacknowledged_heartbeats; /* since that epoch was sent */
     int32_t named_epoch;                /* the last epoch sent by a classic client */
     int32_t heartbeat_epoch;            /* the last one that it has sent in a Heartbeat */
+    enum client_library library;        /* of a classic client's latest JoinGroup */
     bool has_ignored_subscription;      /* a late JoinGroup had another one, so it must rejoin */
     uint64_t joined;                    /* req->sequence of the latest join */
     uint64_t created;                   /* req->sequence when this incarnation was committed */

@@ -5,6 +5,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/apply/rebalance_tracker.h"
+#include "server/core/state/records/feature_level.h"
 
 struct targets {
     const struct record_member_target *at;
@@ -102,6 +103,9 @@ static void install(struct apply *apply,
     struct consumer_group *consumer = group->consumer;
     set_targets(apply, group, record->epoch, &targets);
     set_retained(state, group, &targets);
+    /* The new assignment epoch counts the reconciled members again, which depends on this. */
+    consumer->keeps_classic_epochs =
+        state->totals.feature_level >= FEATURE_LEVEL_PLACEMENT && consumer->classic_count > 0;
     consumer_set_assignment_epoch(group, record->epoch);
     consumer->pending_cause = record->pending_cause;
     rebalance_tracker_progress(state, group);

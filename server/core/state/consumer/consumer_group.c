@@ -73,18 +73,32 @@ bool consumer_is_fenced(const struct member *member)
     return member->consumer != NULL && member->consumer->state == CONSUMER_FENCED;
 }
 
+static bool owns_target(const struct member *member)
+{
+    struct assigned_ranges owned = consumer_owned(member);
+    struct ranges target = consumer_target_of(member);
+    bool has_as_many =
+        assigned_ranges_partitions(owned) == ranges_partitions(target.at, target.count);
+    return has_as_many && assigned_ranges_cover(owned, target);
+}
+
 bool consumer_is_reconciled(const struct group *group, const struct member *member)
 {
     const struct consumer_member *consumer = member->consumer;
-    int32_t epoch = group->consumer->assignment_epoch;
-    if (consumer->worker != NULL) {
-        const struct consumer_target *target = member->consumer->target;
-        epoch = target == NULL ? 1 : target->epoch;
-    }
-    if (consumer->epoch < epoch) {
+    if (consumer->state != CONSUMER_STABLE || consumer->is_away) {
         return false;
     }
-    return consumer->state == CONSUMER_STABLE && !consumer->is_away;
+    if (consumer->worker != NULL) {
+        int32_t target_epoch = consumer->target == NULL ? 1 : consumer->target->epoch;
+        return consumer->epoch >= target_epoch;
+    }
+    if (consumer->epoch >= group->consumer->assignment_epoch) {
+        return true;
+    }
+    /* At epoch 0, the client has no generation yet that it could keep. */
+    bool may_keep_epoch =
+        consumer->is_classic && consumer->epoch > 0 && group->consumer->keeps_classic_epochs;
+    return may_keep_epoch && owns_target(member);
 }
 
 bool consumer_is_worker(const struct member *member)

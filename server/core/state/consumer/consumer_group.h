@@ -128,6 +128,9 @@ struct consumer_group {
     /* The topics version since which the group has had classic members. Their clients may not know
      * of partitions that were added later. 0: they may not know of earlier ones either. */
     uint64_t classic_topics_version;
+    /* A classic member that owns its target needs no new epoch. Each target sets this from the
+     * feature level, so that raising the level changes no group's state by itself. */
+    bool keeps_classic_epochs;
     struct consumer_pattern *patterns; /* ascending by regex */
     int32_t patterns_count;
 
@@ -162,7 +165,8 @@ struct ranges consumer_former_of(const struct member *member);
 int64_t consumer_partitions_of(const struct member *member);
 
 /* Whether the member is stable at the assignment epoch and not away. A worker only needs the epoch
- * at which its own target last changed. */
+ * at which its own target last changed. A classic member needs no new epoch either while it owns
+ * its target, since an eager one would stop all its work to get it (keeps_classic_epochs). */
 bool consumer_is_reconciled(const struct group *group, const struct member *member);
 
 /* Whether the member, of either kind of group, is a worker. */

@@ -81,5 +81,8 @@ uint64_t consumer_group_hash(const struct group *group)
     hash = hash_word(hash, consumer->topics_version);
     hash = hash_word(hash, consumer->owners_version);
     hash = hash_word(hash, consumer->classic_topics_version);
+    if (consumer->keeps_classic_epochs) {
+        hash = hash_word(hash, 1);
+    }
     return hash_end(hash) + consumer->steps_hash + consumer->targets_hash + consumer->patterns_hash;
 }

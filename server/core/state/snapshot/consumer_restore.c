@@ -26,6 +26,7 @@ bool consumer_restore_group(struct cow *cow,
     consumer->pending_cause = row->pending_cause;
     consumer->owners_version = row->owners_version;
     consumer->classic_topics_version = row->classic_topics_version;
+    consumer->keeps_classic_epochs = row->keeps_classic_epochs;
     return true;
 }
 

@@ -11,6 +11,7 @@ struct snapshot_consumer_group consumer_group_row(const struct consumer_group *c
         .pending_cause = consumer->pending_cause,
         .owners_version = consumer->owners_version,
         .classic_topics_version = consumer->classic_topics_version,
+        .keeps_classic_epochs = consumer->keeps_classic_epochs,
     };
 }
 

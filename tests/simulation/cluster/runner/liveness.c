@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/records/feature_level.h"
 #include "server/core/state/state.h"
 #include "tests/simulation/cluster/clients/classic_client.h"
 #include "tests/simulation/cluster/clients/subscriber.h"
@@ -15,6 +16,23 @@ static const struct group *state_of(const struct sim *sim, int group)
     const struct group_slot *slot =
         state_group(coordinator_state(sim->reference), span_from_cstr(name));
     return slot == NULL ? NULL : slot->committed;
+}
+
+/* A server-assigned group lets a member keep its epoch while its partitions stay the same. */
+static bool has_valid_generation(const struct sim *sim,
+                                 const struct classic_client *client,
+                                 const struct group *committed)
+{
+    if (client->generation == committed->generation) {
+        return true;
+    }
+    int32_t level = state_totals(coordinator_state(sim->reference))->feature_level;
+    const struct member *member = group_find_member(committed, span_from_cstr(client->member_id));
+    if (level < FEATURE_LEVEL_PLACEMENT || committed->consumer == NULL || member == NULL) {
+        return false;
+    }
+    bool is_stable = consumer_phase(committed) == CONSUMER_RECONCILED;
+    return is_stable && client->generation == member->consumer->epoch;
 }
 
 /* Returns why the group has not settled; NULL: it has. */
@@ -31,7 +49,7 @@ static const char *missing_in(const struct sim *sim, int group)
         if (classic_client->state != CLASSIC_CLIENT_STABLE) {
             return "a member has no assignment";
         }
-        if (committed == NULL || classic_client->generation != committed->generation) {
+        if (committed == NULL || !has_valid_generation(sim, classic_client, committed)) {
             return "a member has an old generation";
         }
         if (group_find_member(committed, span_from_cstr(classic_client->member_id)) == NULL) {

@@ -5,6 +5,7 @@
 
 #include "rpc/base/ensure.h"
 #include "server/core/state/group/group_seek.h"
+#include "server/core/state/records/feature_level.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/lineage.h"
 #include "tests/simulation/cluster/clients/subscriber.h"
@@ -33,6 +34,18 @@ static bool is_there(const struct subscriber *subscriber, int group)
     return subscriber->group == group && subscriber->state != SUBSCRIBER_OFF;
 }
 
+/* A classic client is not told to rejoin for an epoch that changes nothing for it. */
+static bool may_keep_epoch(const struct subscriber *subscriber,
+                           const struct group *committed,
+                           const struct member *member)
+{
+    int32_t level = state_totals(coordinator_state(subscriber->sim->reference))->feature_level;
+    struct ranges target = consumer_target_of(member);
+    bool owns_target = ranges_partitions(target.at, target.count) == subscriber->owned.count;
+    bool is_stable = consumer_phase(committed) == CONSUMER_RECONCILED;
+    return level >= FEATURE_LEVEL_PLACEMENT && subscriber->is_classic && owns_target && is_stable;
+}
+
 static const char *missing_member(const struct subscriber *subscriber,
                                   const struct group *committed)
 {
@@ -52,8 +65,9 @@ static const char *missing_member(const struct subscriber *subscriber,
         return subscriber->epoch == committed->generation ? NULL
                                                           : "a subscriber has an old generation";
     }
-    if (subscriber->epoch != member->consumer->epoch ||
-        subscriber->epoch != committed->generation) {
+    bool has_valid_epoch =
+        subscriber->epoch == committed->generation || may_keep_epoch(subscriber, committed, member);
+    if (subscriber->epoch != member->consumer->epoch || !has_valid_epoch) {
         return "a subscriber has an old epoch";
     }
     if (assigned_ranges_partitions(consumer_owned(member)) != subscriber->owned.count ||

@@ -14,12 +14,14 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/topic/lineage.h"
+#include "server/core/topics/topic_growth.h"
 
 /* ---- Reconciliation ---- */
 
 /* Context of is_free(), which is called for partitions in ascending order. */
 struct search {
-    const struct state *state;
+    const struct coordinator *c;
+    enum client_library library;
     const struct group *group;
     const struct member *member;
     uint64_t deleted_topic;
@@ -37,6 +39,13 @@ static bool is_free(void *ctx, uint64_t id, int32_t partition, int32_t *end)
         return false;
     }
 
+    const struct coordinator *c = search->c;
+    int32_t first_new = topic_growth_first_new(c->topic_growth, search->library, id, c->now_ms);
+    if (partition >= first_new) {
+        return false;
+    }
+    *end = min(*end, first_new);
+
     struct consumer_owners_interval owner =
         consumer_owners_from(search->group->consumer->owners, id, partition, &search->owners_place);
     *end = min(*end, owner.end);
@@ -51,7 +60,7 @@ static bool is_free(void *ctx, uint64_t id, int32_t partition, int32_t *end)
         return false;
     }
 
-    struct topic_summary summary = state_topic_summary(search->state, id, &search->place);
+    struct topic_summary summary = state_topic_summary(c->state, id, &search->place);
     if (!summary.exists) {
         return false;
     }
@@ -61,7 +70,7 @@ static bool is_free(void *ctx, uint64_t id, int32_t partition, int32_t *end)
 
     /* Since the target was computed, a shard may have been deleted or finished, or its parent
      * reopened. */
-    const struct topic *topic = state_topic_in_order(search->state, id, &search->place);
+    const struct topic *topic = state_topic_in_order(c->state, id, &search->place);
     int32_t withheld = lineage_first_withheld(search->group, topic, partition, *end);
     bool is_assignable = withheld > partition;
     *end = is_assignable ? withheld : partition + 1;
@@ -101,7 +110,8 @@ struct reconcile_outcome consumer_advance_compute(struct coordinator *c,
     struct arena *arena = &c->effects.arena;
     struct assigned_ranges revoking = consumer_revoking(member);
     struct search search = {
-        .state = c->state,
+        .c = c,
+        .library = report->library,
         .group = group,
         .member = member,
         .deleted_topic =
@@ -265,6 +275,7 @@ void consumer_advance(struct coordinator *c,
     struct consumer_report report = {
         .epoch = request->member_epoch,
         .is_given = request->topic_partitions_count >= 0,
+        .library = req->library,
     };
     if (report.is_given) {
         report.partitions = consumer_report_of(c, req);

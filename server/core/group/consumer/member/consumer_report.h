@@ -14,6 +14,7 @@ struct consumer_report {
     int32_t epoch; /* the request's member epoch; 0 for the classic protocol */
     bool is_given; /* if false, the client may own everything that it was assigned */
     struct range_set partitions;
+    enum client_library library;
 };
 
 /* Merges a client's list of partitions into ranges. */
