@@ -20,7 +20,7 @@ RESETS = {
     " --execute",
     "roster": "rosterctl group import --execute {} starts.csv",
 }
-ARRIVED = {"kafka": "kafka", "roster": "moving_in"}
+ARRIVED = {"kafka": "moved_out", "roster": "moving_in"}
 STARTS = ["t,1,0", "t,2,4"]  # with --start-from latest
 STARTS_BYTES = 3000  # OFFSET_SYNC_STARTS_BYTES
 
@@ -126,7 +126,7 @@ class Timeout(Cancelled):
         self.await_held(to, "member-timeout")
         with concurrent.futures.ThreadPoolExecutor() as pool:
             waiting = pool.submit(self.execute, to, self.group)
-            self.await_held(to, "member-timeout")
+            self.cluster.wait_logged(1, f"/{self.group}/move ", "status=202", "rosterctl")
             self.assert_printed(self.execute(side, self.group), side, STARTS)
             self.assertIn("another move of the group has ended this one", waiting.result())
         self.assert_logged(side, STARTS)
