@@ -1,12 +1,15 @@
 #include "server/ctl/work/children.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -75,6 +78,129 @@ void children_signal_tree(int signal, pid_t spared_group)
     buf_close(&pids);
 }
 
+/* ---- Processes of other users ---- */
+
+static bool is_foreign(pid_t pid)
+{
+    return kill(pid, 0) != 0 && errno == EPERM;
+}
+
+static pid_t pid_at(const struct buf *pids, size_t at)
+{
+    pid_t pid;
+    memcpy(&pid, pids->data + at, sizeof pid);
+    return pid;
+}
+
+static bool is_any_foreign(const struct buf *pids)
+{
+    for (size_t at = 0; at < pids->len; at += sizeof(pid_t)) {
+        if (is_foreign(pid_at(pids, at))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Fills an empty array of pid_t, with parents before their children. */
+static void list_descendants(struct buf *pids)
+{
+    list_children(getpid(), pids);
+    for (size_t at = 0; at < pids->len; at += sizeof(pid_t)) {
+        list_children(pid_at(pids, at), pids);
+    }
+}
+
+static bool is_relay(pid_t pid)
+{
+    /* The directory belongs to the process's effective user. */
+    char path[32];
+    struct stat about;
+    snprintf(path, sizeof path, "/proc/%d", (int)pid);
+    bool is_setuid = stat(path, &about) == 0 && about.st_uid != geteuid();
+    if (!is_setuid) {
+        return false;
+    }
+    struct buf children = BUF_EMPTY;
+    list_children(pid, &children);
+    bool has_foreign_child = is_any_foreign(&children);
+    buf_close(&children);
+    return has_foreign_child;
+}
+
+/* SIGKILL would end a relay alone, and with it our only way to its command. */
+static void kill_or_relay(pid_t pid, int relayed_signal)
+{
+    if (is_relay(pid)) {
+        kill(pid, relayed_signal);
+        kill(pid, SIGCONT);
+    } else {
+        kill(pid, SIGKILL);
+    }
+}
+
+bool children_have_foreign(void)
+{
+    struct buf pids = BUF_EMPTY;
+    list_descendants(&pids);
+    bool is_found = is_any_foreign(&pids);
+    buf_close(&pids);
+    return is_found;
+}
+
+void children_kill_around_relays(void)
+{
+    struct buf pids = BUF_EMPTY;
+    list_descendants(&pids);
+    for (size_t at = 0; at < pids.len; at += sizeof(pid_t)) {
+        kill_or_relay(pid_at(&pids, at), SIGTERM);
+    }
+    buf_close(&pids);
+}
+
+/* The session has a terminal only meanwhile, or programs would ask for passwords there. A call that
+ * fails leaves the group as it is, and the caller tries again. */
+static void signal_by_terminal(pid_t group)
+{
+    int master = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC);
+    if (master < 0) {
+        return;
+    }
+    unlockpt(master);
+    int terminal = ioctl(master, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
+    if (terminal < 0) {
+        close(master);
+        return;
+    }
+    if (ioctl(terminal, TIOCSCTTY, 0) == 0) {
+        if (tcsetpgrp(terminal, group) == 0) {
+            ioctl(master, TIOCSIG, SIGINT);
+            ioctl(master, TIOCSIG, SIGQUIT);
+        }
+        ioctl(terminal, TIOCNOTTY);
+    }
+    close(terminal);
+    close(master);
+}
+
+void children_interrupt_foreign(void)
+{
+    struct buf pids = BUF_EMPTY;
+    pid_t last_group = 0;
+    list_descendants(&pids);
+    for (size_t at = 0; at < pids.len; at += sizeof(pid_t)) {
+        pid_t pid = pid_at(&pids, at);
+        pid_t group = getpgid(pid);
+        if (group != last_group && is_foreign(pid)) {
+            signal_by_terminal(group);
+            last_group = group;
+        }
+    }
+    buf_close(&pids);
+}
+
+/* ---- Killing ---- */
+
 size_t children_kill(bool (*is_spared)(void *ctx, pid_t pid), void *ctx)
 {
     size_t found = 0;
@@ -94,7 +220,9 @@ size_t children_kill(bool (*is_spared)(void *ctx, pid_t pid), void *ctx)
             continue;
         }
         found++;
-        kill(pid, SIGKILL);
+        /* sudo takes SIGALRM for the end of its command's time, and kills the command. It does so
+         * after 2 s, or as soon as another signal arrives. */
+        kill_or_relay(pid, SIGALRM);
         if (is_spared != NULL) {
             waitpid(pid, NULL, WNOHANG);
         }

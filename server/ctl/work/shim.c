@@ -21,6 +21,7 @@
 #include "server/system/clock.h"
 
 enum { CONTROL = STDIN_FILENO, PAUSE_MIN_MS = 2, PAUSE_MAX_MS = 200 };
+enum { RELAY_MS = 40 }; /* for sudo to pass on SIGTERM; well within LEASE_KILL_MARGIN_MS */
 enum { ARGUMENT_VERSION = 1, ARGUMENT_COMMAND };
 enum { NOT_STARTED_STATUS = SHIM_NOT_EXECUTABLE << 8 }; /* as waitpid() would give it */
 
@@ -159,15 +160,22 @@ static bool reap(struct shim *shim)
     }
 }
 
-/* Returns when no process is left. Processes of another user cannot be killed; waits for them. The
- * search for those that signal_all() has missed reads all of /proc, and is rarely needed. */
+/* Returns when no process is left. That may be never, if one of another user ignores every signal
+ * that can reach it. The search for those that the first signals have missed reads all of /proc,
+ * and is rarely needed. */
 static void kill_descendants(struct shim *shim)
 {
-    signal_all(shim, SIGKILL);
+    if (children_have_foreign()) {
+        children_kill_around_relays();
+        poll(NULL, 0, RELAY_MS);
+    } else {
+        signal_all(shim, SIGKILL);
+    }
     int pause_ms = PAUSE_MIN_MS;
     while (reap(shim)) {
         if (pause_ms > PAUSE_MIN_MS) {
             children_kill(NULL, NULL);
+            children_interrupt_foreign();
         }
         poll(NULL, 0, pause_ms);
         pause_ms = min(2 * pause_ms, PAUSE_MAX_MS);

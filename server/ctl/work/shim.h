@@ -12,6 +12,9 @@
  * Except in the second case they all get SIGTERM first, as with systemd's KillMode=control-group.
  * With SHIM_KILL_MIXED, only the command's main process does.
  *
+ * The shim may not signal a command that runs as another user through sudo. It makes sudo end that
+ * command, and sends a terminal's signals to what the command has started (children.h).
+ *
  * The shim is a subreaper (prctl(2)), so a process cannot escape by daemonizing. If the shim is
  * killed, the kernel kills the command (PR_SET_PDEATHSIG), and the worker, also a subreaper, kills
  * the descendants.
