@@ -42,12 +42,36 @@ struct login {
     struct jwt_result token_result;
 };
 
-bool login_is_valid(const struct authenticator *auth, const struct login_grant *grant)
+struct login_grant login_grant_of_scram(const struct user *user, int8_t mechanism)
 {
-    if (grant->user != 0) {
-        return user_find_by_id(driver_state(auth->driver), grant->user) != NULL;
+    return (struct login_grant){
+        .user = user->id,
+        .ends_ms = INT64_MAX,
+        .mechanism = mechanism,
+        .credential_hash = user_credential_hash(user_credential(user, mechanism)),
+    };
+}
+
+struct login_grant login_grant_of_password(const struct user *user)
+{
+    return login_grant_of_scram(user, user->credentials[0].mechanism);
+}
+
+enum login_validity login_validity(const struct authenticator *auth,
+                                   const struct login_grant *grant)
+{
+    if (grant->user == 0) {
+        return clock_wall_ms() < grant->ends_ms ? LOGIN_VALID : LOGIN_ENDED;
     }
-    return clock_wall_ms() < grant->ends_ms;
+    const struct user *user = user_find_by_id(driver_state(auth->driver), grant->user);
+    if (user == NULL) {
+        return LOGIN_ENDED;
+    }
+    const struct record_credential *credential = user_credential(user, grant->mechanism);
+    if (credential == NULL || user_credential_hash(credential) != grant->credential_hash) {
+        return LOGIN_PASSWORD_CHANGED;
+    }
+    return LOGIN_VALID;
 }
 
 /* The current hash of the user or key set behind a grant; 0 if the user was deleted. */
@@ -80,7 +104,7 @@ bool login_from_cache(struct authenticator *auth,
 
     /* Entries stay in the cache when a password or the key set changes, so each hit is checked. */
     bool is_outdated = known->basis != basis_of(auth, &known->grant);
-    if (is_outdated || !login_is_valid(auth, &known->grant)) {
+    if (is_outdated || login_validity(auth, &known->grant) != LOGIN_VALID) {
         return false;
     }
     *result = (struct login_result){LOGIN_ACCEPTED, known->name, known->grant, NULL};
@@ -298,8 +322,8 @@ static void prepare_password(struct login *login)
     login->users_hash = user_hash_all(state);
     const struct user *user = user_find(state, login->credentials.name);
     if (user != NULL) {
-        login->keys[0] = scram_keys_copy(&user->credentials[0]);
-        login->result.grant.user = user->id;
+        login->result.grant = login_grant_of_password(user);
+        login->keys[0] = scram_keys_copy(user_credential(user, login->result.grant.mechanism));
         login->basis = user->hash;
         return;
     }

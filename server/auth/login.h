@@ -24,6 +24,7 @@
 struct login;         /* one check that is under way */
 struct authenticator; /* authenticator.h */
 struct scram_keys;    /* scram_keys.h */
+struct user;          /* core/state/security/user.h */
 
 enum login_kind { LOGIN_PASSWORD, LOGIN_TOKEN };
 
@@ -38,6 +39,9 @@ struct login_credentials {
 struct login_grant {
     uint64_t user;   /* the user's id (core/state/security/user.h); 0 for a token */
     int64_t ends_ms; /* by the wall clock; INT64_MAX: never */
+    /* The user's credential against which the password was checked. */
+    int8_t mechanism;
+    uint64_t credential_hash;
 };
 
 enum login_outcome {
@@ -87,7 +91,19 @@ struct login *login_salt(struct authenticator *auth,
 /* Frees a login whose [done] has not been called. It will not be called. */
 void login_cancel(struct login *login);
 
-/* False if the user was deleted, or the token has ended. */
-bool login_is_valid(const struct authenticator *auth, const struct login_grant *grant);
+/* The grant of a login with SCRAM. [user] must have a credential for [mechanism]. */
+struct login_grant login_grant_of_scram(const struct user *user, int8_t mechanism);
+/* The grant of a login that sends the password itself, as PLAIN and HTTP's Basic do. */
+struct login_grant login_grant_of_password(const struct user *user);
+
+enum login_validity {
+    LOGIN_VALID,
+    LOGIN_ENDED,            /* the user was deleted, or the token has expired */
+    LOGIN_PASSWORD_CHANGED, /* the grant's credential was removed or set, even to the same password
+                             */
+};
+
+enum login_validity login_validity(const struct authenticator *auth,
+                                   const struct login_grant *grant);
 
 #endif

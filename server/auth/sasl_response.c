@@ -145,12 +145,12 @@ void sasl_response_success(struct sasl_session *session,
         set_principal(session, result->name);
     }
 
-    /* The list is ordered by [deletions], and this session now has the highest value. */
+    /* The list is ordered by [revocations], and this session now has the highest value. */
     int64_t lifetime_ms = lifetime_of(session, &result->grant);
     TAILQ_INSERT_TAIL(&auth->sessions, session, link);
     session->state = SASL_SESSION_OPEN;
     session->grant = result->grant;
-    session->deletions = user_deletions(driver_state(auth->driver));
+    session->revocations = user_revocations(driver_state(auth->driver));
     session->ends_ms = lifetime_ms == 0 ? INT64_MAX : driver_now_ms(auth->driver) + lifetime_ms;
 
     /* The audit needs the request, which responding releases. Cleaning up may free the name. */

@@ -215,20 +215,26 @@ static void take_exchanging(struct sasl_session *session,
     sasl_mechanism_step(session, step->auth_bytes);
 }
 
-/* Returns false if the session's user was deleted. It is looked up only after some deletion. */
+/* Returns false after logging that the session's login was revoked. The user is looked up only
+ * after some user has changed. */
 static bool confirm_user(struct sasl_session *session)
 {
     struct authenticator *auth = session->auth;
-    uint64_t deletions = user_deletions(driver_state(auth->driver));
-    if (session->deletions == deletions) {
+    uint64_t revocations = user_revocations(driver_state(auth->driver));
+    if (session->revocations == revocations) {
         return true;
     }
-    if (session->grant.user != 0 && !login_is_valid(auth, &session->grant)) {
-        return false;
+    /* A token or a relayed login does not depend on the users, and ends at session->ends_ms. */
+    if (session->grant.user != 0) {
+        enum login_validity validity = login_validity(auth, &session->grant);
+        if (validity != LOGIN_VALID) {
+            log_session_end(session, validity == LOGIN_ENDED ? "user-deleted" : "password-changed");
+            return false;
+        }
     }
 
     /* The sessions that the sweep has yet to check stay at the front of the list. */
-    session->deletions = deletions;
+    session->revocations = revocations;
     TAILQ_REMOVE(&auth->sessions, session, link);
     TAILQ_INSERT_TAIL(&auth->sessions, session, link);
     return true;
@@ -259,7 +265,6 @@ static bool take_open(struct sasl_session *session,
         return true;
     }
     if (!confirm_user(session)) {
-        log_session_end(session, "user-deleted");
         conn_response_reject(request);
         return true;
     }
@@ -291,15 +296,16 @@ bool sasl_session_intercept(void *ctx,
     return true;
 }
 
-/* ---- Deleted users ---- */
+/* ---- Revoked logins ---- */
 
 bool sasl_session_sweep_is_due(const struct authenticator *auth)
 {
     const struct sasl_session *first = TAILQ_FIRST(&auth->sessions);
-    return first != NULL && first->deletions != user_deletions(driver_state(auth->driver));
+    return first != NULL && first->revocations != user_revocations(driver_state(auth->driver));
 }
 
-/* An operator who deletes his own user still gets the response, which has left by now. */
+/* An operator who deletes or changes his own user still gets the response, which has left by now.
+ */
 void sasl_session_sweep(struct authenticator *auth)
 {
     enum { CHECKS_PER_CLOSE = 100 };
@@ -307,7 +313,6 @@ void sasl_session_sweep(struct authenticator *auth)
          steps++) {
         struct sasl_session *session = TAILQ_FIRST(&auth->sessions);
         if (!confirm_user(session)) {
-            log_session_end(session, "user-deleted");
             conn_close(session->conn);
             steps += CHECKS_PER_CLOSE;
         }

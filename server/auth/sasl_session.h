@@ -10,7 +10,8 @@
  *             messages. Anything else closes the connection; a coordinator request gets
  *             ILLEGAL_SASL_STATE before that.
  * OPEN        allows everything. A request that arrives after the session's end closes the
- *             connection, and so does the deletion of the user. */
+ *             connection, and so does the deletion of the user, or a change of the credential with
+ *             which it has logged in. */
 #ifndef SERVER_AUTH_SASL_SESSION_H
 #define SERVER_AUTH_SASL_SESSION_H
 
@@ -25,7 +26,7 @@ bool sasl_session_intercept(void *ctx,
                             enum codec_error error,
                             struct reader body);
 
-/* Closes some of the connections whose user was deleted. */
+/* Closes some of the connections whose user was deleted, or whose credential has changed. */
 void sasl_session_sweep(struct authenticator *auth);
 bool sasl_session_sweep_is_due(const struct authenticator *auth);
 
@@ -57,9 +58,9 @@ struct sasl_session {
     /* Since the first login. */
     bool has_logged_in;
     struct login_grant grant;
-    int64_t ends_ms;    /* by the loop's clock; INT64_MAX: never */
-    int64_t renewed_ms; /* when it last began to log in again; 0: never */
-    uint64_t deletions; /* user_deletions(), when the user was last seen */
+    int64_t ends_ms;      /* by the loop's clock; INT64_MAX: never */
+    int64_t renewed_ms;   /* when it last began to log in again; 0: never */
+    uint64_t revocations; /* user_revocations(), when the user was last seen */
     TAILQ_ENTRY(sasl_session) link;
 };
 

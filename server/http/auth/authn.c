@@ -303,25 +303,28 @@ void authn_authenticate(struct exchange *exchange)
     }
 }
 
-static bool is_revoked(const struct exchange *exchange)
+static enum login_validity validity_of(const struct exchange *exchange)
 {
     if (exchange->auth_kind == AUTH_TOKEN_FILE) {
         struct span user = tokens_find(&exchange->port->tokens, credentials_of(exchange, "Bearer"));
-        return !span_equal(user, exchange->principal->name);
+        return span_equal(user, exchange->principal->name) ? LOGIN_VALID : LOGIN_ENDED;
     }
     if (exchange->auth_kind == AUTH_GRANT) {
-        return !login_is_valid(exchange->env->auth, &exchange->grant);
+        return login_validity(exchange->env->auth, &exchange->grant);
     }
-    return false;
+    return LOGIN_VALID;
 }
 
 bool authn_reject_revoked(struct exchange *exchange)
 {
-    if (!is_revoked(exchange)) {
-        return false;
+    enum login_validity validity = validity_of(exchange);
+    if (validity == LOGIN_ENDED) {
+        challenge(exchange, "The user was deleted, or the token has expired.");
+    } else if (validity == LOGIN_PASSWORD_CHANGED) {
+        /* The new password may equal the old one. Only the client's next try can tell. */
+        reject_unavailable(exchange, "the user has just changed");
     }
-    challenge(exchange, "The user was deleted, or the token has expired.");
-    return true;
+    return validity != LOGIN_VALID;
 }
 
 bool authn_needs_new_connection(const struct exchange *exchange)
@@ -369,6 +372,13 @@ void authn_import(struct exchange *exchange, const struct envelope *envelope)
         exchange->auth_kind = AUTH_GRANT;
         exchange->grant = envelope->grant;
         exchange->user_hash = envelope->user_hash;
+
+        /* The envelope does not name the credential. It is the one that this node would check,
+         * unless the user differs, and then authn_reject_imported() rejects the request. */
+        const struct user *user = user_find_by_id(exchange_state(exchange), envelope->grant.user);
+        if (user != NULL) {
+            exchange->grant = login_grant_of_password(user);
+        }
     }
 }
 

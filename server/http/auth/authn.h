@@ -27,7 +27,7 @@ bool authn_is_logged_out(const struct exchange *exchange);
 const char *authn_method(const struct exchange *exchange);
 
 /* For a request that may have waited. If its user was deleted or its token has ended meanwhile,
- * responds with 401 and returns true. */
+ * responds with 401 and returns true. If its password has changed, it does so with 503. */
 bool authn_reject_revoked(struct exchange *exchange);
 
 /* Whether the response rejects a client whose user may come from its certificate. That is fixed for

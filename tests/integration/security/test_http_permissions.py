@@ -395,6 +395,42 @@ class Visibility(https_api.Case):
         link.send(body)
         self.assertEqual(link.read_response().status, 401)
 
+    def test_a_password_must_last_until_the_body_has_come(self):
+        """Otherwise the holder of a leaked password could undo its change."""
+        self.begin()
+        self.grant(("bob", "alter", "cluster", "kafka-cluster"))
+        body = json.dumps({"password": "again"}).encode()
+        headers = {"Content-Length": len(body), "Expect": "100-continue"}
+        link = self.link().put("PUT", "/v1/users/bob/password", None, basic("bob"), headers)
+        self.assertIn(b" 100 ", link.sock.recv(100))
+        self.as_root("PUT", "/v1/users/bob/password", {"password": "new"})
+        link.send(body)
+        self.assertEqual(link.read_response().status, 503)
+        for password, status in ("again", 401), (None, 401), ("new", 200):
+            self.assertEqual(self.send("GET", "/node", who=basic("bob", password)).status, status)
+
+    def test_a_watch_ends_with_its_password_on_each_node(self):
+        self.begin(3)
+        self.as_root("PUT", "/v1/topics/t/shards/a", {})
+        self.grant(("bob", "describe", "group", "*"), ("bob", "describe", "topic", "*"))
+        member = self.join("g", ["t"])
+        path = "/v1/groups/g/owners"
+        watches = {"bob": [], "root": []}
+        waiting = b"\nroster_workers_long_polls 2\n"
+        for node in self.cluster.ids:
+            for user, links in watches.items():
+                link = self.link("workers", node)
+                version = link.put("GET", path, None, basic(user)).read_response().json["version"]
+                target = f"{path}?version={version}&wait_ms=25000"
+                links.append(link.put("GET", target, None, basic(user)))
+            self.wait(
+                lambda: waiting in self.as_root("GET", "/metrics", node=node).body, 10, "none waits"
+            )
+        self.as_root("PUT", "/v1/users/bob/password", {"password": "new"})
+        self.as_root("DELETE", member, listener="workers")
+        for user, status in ("bob", 503), ("root", 200):
+            self.assertEqual([link.read_response().status for link in watches[user]], [status] * 3)
+
     def test_create_is_enough_for_all_first_shards(self):
         """The coordinator decides about 250 names at a time."""
         self.begin(tokens=["ann"])

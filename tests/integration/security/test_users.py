@@ -142,10 +142,40 @@ class Nodes(sasl.SaslTest):
             self.assertFalse(salted in data or b"the-password" in data)
         self.assertIn(b"carol", backup)
 
+    def test_a_new_password_closes_the_connections_of_its_mechanism(self):
+        self.begin(3)
+        leader = self.cluster.wait_leader()
+
+        def connections(password, mechanism):
+            return [self.logged_in("alice", password, mechanism, node=i) for i in self.cluster.ids]
+
+        def check(change, closed, kept):
+            """The first client to be closed makes the change, and still gets its response."""
+            self.assertEqual(alter(closed[leader - 1], **change), {"alice": 0})
+            for client in closed:
+                self.assert_closed(client)
+            for client in kept:
+                client.metadata([])
+
+        # PLAIN is checked against SCRAM-SHA-256, while the user has that.
+        sha_256, sha_512, plain = (connections("secret", m) for m in (SHA_256, SHA_512, PLAIN))
+        check({"upsertions": [upsertion("alice", "new", SHA_512)]}, sha_512, sha_256 + plain)
+        sha_512 = connections("new", SHA_512)
+        check({"upsertions": [upsertion("alice", "new")]}, sha_256 + plain, sha_512)
+        sha_256, plain = (connections("new", m) for m in (SHA_256, PLAIN))
+        check({"deletions": [deletion("alice")]}, sha_256 + plain, sha_512)
+        self.assertIn('user="alice" why=password-changed', self.log(leader))
+
+        plain = connections("new", PLAIN)
+        self.assertEqual(alter(self.tool, [upsertion("alice", "new")]), {"alice": 0})
+        connections("new", SHA_256)  # so each node has applied that
+        for client in sha_512 + plain:
+            client.metadata([])
+
     def a_deletion_closes_connections(self):
         victims = [self.logged_in("bob", "next", node=i) for i in self.cluster.ids]
         others = [self.logged_in(node=i) for i in self.cluster.ids]
-        logins.set_user(self.tool, "alice", "secret")
+        logins.set_user(self.tool, "dave", "secret")
         self.assertEqual(
             alter(victims[self.cluster.wait_leader() - 1], [], [deletion("bob")]), {"bob": 0}
         )
@@ -263,9 +293,8 @@ class FirstUsers(sasl.SaslTest):
         self.assertEqual(self.outcome("admin", "a:b,c"), FAILED)
         self.restart({"scram.bootstrap.overwrite": "true"})
         self.wait_log(self.cluster, 1, "bootstrap_users_overwritten")
-        admin = self.logged_in("admin", "a:b,c")
-        logins.set_user(admin, "admin", "changed")
-        self.assertEqual(self.outcome("admin", "changed"), 0)
+        logins.set_user(self.logged_in("admin", "a:b,c"), "admin", "changed")
+        admin = self.logged_in("admin", "changed")
 
         # Without any user, the first password would return.
         others = [deletion("kafka"), deletion("s", SHA_512)]

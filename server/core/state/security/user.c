@@ -106,7 +106,7 @@ size_t user_count(const struct state *state)
     return state->users.count;
 }
 
-uint64_t user_deletions(const struct state *state)
+uint64_t user_revocations(const struct state *state)
 {
     return state->user_deleted_at;
 }
@@ -118,17 +118,26 @@ uint64_t user_hash_all(const struct state *state)
 
 /* ---- Changes ---- */
 
+static uint64_t hash_credential(uint64_t hash, const struct record_credential *credential)
+{
+    hash = hash_word(hash, (uint64_t)credential->rounds);
+    hash = hash_span(hash, credential->salt);
+    hash = hash_span(hash, credential->stored_key);
+    return hash_span(hash, credential->server_key);
+}
+
+uint64_t user_credential_hash(const struct record_credential *credential)
+{
+    return hash_end(hash_credential(hash_begin(ROW_HASH_USER), credential));
+}
+
 static uint64_t hash_of(const struct user *user)
 {
     uint64_t hash = hash_begin(ROW_HASH_USER);
     hash = hash_word(hash, user->id);
     hash = hash_span(hash, user->name);
     for (int32_t i = 0; i < user->credentials_count; i++) {
-        const struct record_credential *credential = &user->credentials[i];
-        hash = hash_word(hash, (uint64_t)credential->rounds);
-        hash = hash_span(hash, credential->salt);
-        hash = hash_span(hash, credential->stored_key);
-        hash = hash_span(hash, credential->server_key);
+        hash = hash_credential(hash, &user->credentials[i]);
     }
     return hash_end(hash);
 }
@@ -185,6 +194,7 @@ void user_put(struct state *state, const struct user *fields)
     } else {
         sorted_array_replace(&state->users, user->id, user);
         drop(state, old);
+        state->user_deleted_at = state->totals.index;
     }
     table_put(&state->users_by_name, key_hash(user->name), user);
     account(state, user, 1);

@@ -41,11 +41,13 @@ bool user_credential_is_valid(const struct record_credential *credential);
 const struct user *user_find(const struct state *state, struct span name);
 const struct user *user_find_by_id(const struct state *state, uint64_t id);
 const struct record_credential *user_credential(const struct user *user, int8_t mechanism);
+/* It changes with each new password of this credential, and with nothing else of its user. */
+uint64_t user_credential_hash(const struct record_credential *credential);
 /* Iterates in the order of creation, as state_next_topic() does. */
 const struct user *user_next(const struct state *state, uint64_t *at);
 size_t user_count(const struct state *state);
-/* A node-local number that changes whenever a user may have been deleted. */
-uint64_t user_deletions(const struct state *state);
+/* A node-local number that changes whenever a user may have been deleted or changed. */
+uint64_t user_revocations(const struct state *state);
 /* A hash of all users. It changes when one is created or deleted, or gets a new password. */
 uint64_t user_hash_all(const struct state *state);
 

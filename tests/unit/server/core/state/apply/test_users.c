@@ -66,14 +66,14 @@ Test(users, a_frozen_version_stays_as_it_was)
     set(state, "new", USER_SHA_256, 'x');
     state_encode(frozen, &snapshot);
     state_release(state, frozen);
-    uint64_t deletions = user_deletions(state);
+    uint64_t revocations = user_revocations(state);
     cr_assert_eq(state_restore(state, buf_span(&snapshot)), 0);
     state_check(state);
     cr_assert_eq(state_totals(state)->hash, then.hash);
     cr_assert_leq(snapshot.len, (size_t)then.stored_size);
     cr_assert_eq(user_find(state, SPAN_LITERAL("changed"))->credentials[0].stored_key.data[0], 'x');
     cr_assert_null(user_find(state, SPAN_LITERAL("new")));
-    cr_assert(user_deletions(state) != deletions && user_deletions(state) != 0);
+    cr_assert(user_revocations(state) != revocations && user_revocations(state) != 0);
     buf_close(&snapshot);
     state_free(state);
 }
