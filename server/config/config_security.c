@@ -217,17 +217,65 @@ void config_security_fill(struct config *config)
     }
 }
 
-static void check_client_auth(const struct config_listener *listener, struct buf *errors)
+static bool is_required(const char *client_auth)
 {
-    if (!listener->has_tls) {
+    return strcasecmp(client_auth, "required") == 0;
+}
+
+static bool is_client_auth(const char *text)
+{
+    return is_required(text) || strcasecmp(text, "requested") == 0 || strcasecmp(text, "none") == 0;
+}
+
+/* Whether the listener has the key without a prefix. fill_key() does not copy a value. */
+static bool inherits_client_auth(const struct config *config,
+                                 const struct config_listener *listener)
+{
+    return listener->ssl_client_auth == config->ssl_client_auth;
+}
+
+static void check_own_client_auth(const struct config *config,
+                                  const struct config_listener *listener,
+                                  struct buf *errors)
+{
+    const char *mode = listener->ssl_client_auth;
+    if (listener->has_tls) {
+        if (!is_client_auth(mode)) {
+            config_error(errors,
+                         "TLS of %s: ssl.client.auth=%.60s: must be none, requested or required",
+                         listener->name, mode);
+        }
+    } else if (is_required(mode) && !inherits_client_auth(config, listener)) {
+        config_error(errors,
+                     "ssl.client.auth=required cannot apply to %s, whose protocol %s has no TLS; "
+                     "use SSL or SASL_SSL there, or remove the key",
+                     listener->name, listener->protocol);
+    }
+}
+
+/* A demand for certificates that has no effect would admit clients without one. */
+static void check_client_auth(const struct config *config, struct buf *errors)
+{
+    bool is_applied = false;
+    for (size_t i = 0; i < CONFIG_LISTENER_PEERS; i++) {
+        const struct config_listener *listener = &config->listener[i];
+        if (listener->name != NULL) {
+            check_own_client_auth(config, listener, errors);
+            is_applied |= listener->has_tls && inherits_client_auth(config, listener);
+        }
+    }
+    if (is_applied) {
         return;
     }
-    const char *mode = listener->ssl_client_auth;
-    bool asks = strcasecmp(mode, "requested") == 0 || strcasecmp(mode, "required") == 0;
-    if (!asks && strcasecmp(mode, "none") != 0) {
+    if (is_required(config->ssl_client_auth)) {
         config_error(errors,
-                     "TLS of %s: ssl.client.auth=%.60s: must be none, requested or required",
-                     listener->name, mode);
+                     "ssl.client.auth=required applies to no listener: without a prefix, it is "
+                     "only for the protocol SSL. Remove it, and set " CONFIG_LISTENER_PREFIX
+                     "NAME.ssl.client.auth=required for each listener with SASL_SSL that needs "
+                     "certificates, including admin and workers");
+    } else if (!is_client_auth(config->ssl_client_auth)) {
+        config_error(errors, "ssl.client.auth=%.60s: must be none, requested or required",
+                     config->ssl_client_auth);
     }
 }
 
@@ -269,7 +317,5 @@ void config_security_check(struct config *config, struct buf *errors)
         check_override(config, at, errors);
     }
     config_security_fill(config);
-    for (size_t i = 0; i < CONFIG_LISTENER_PEERS; i++) {
-        check_client_auth(&config->listener[i], errors);
-    }
+    check_client_auth(config, errors);
 }

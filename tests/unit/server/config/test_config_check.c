@@ -347,6 +347,27 @@ Test(config_check, tls_without_logins_needs_no_authorizer)
     assert_silent();
 }
 
+Test(config_check, required_certificates_must_apply_to_a_listener)
+{
+#define REQUIRED "authorizer.class.name=\nssl.client.auth=Required\n"
+    config_stage_load(REQUIRED "listeners=SASL_SSL://:1\nadmin.security.protocol=SSL\n");
+    config_check(&config, &errors);
+    assert_silent();
+
+    const char *unapplied = "ssl.client.auth=required applies to no listener";
+    assert_rejected(REQUIRED "listeners=SASL_SSL://:1\n", unapplied);
+    assert_rejected(REQUIRED "listeners=PLAINTEXT://:1,SASL_SSL://:2\n", unapplied);
+    assert_rejected(REQUIRED, unapplied);
+    assert_rejected(REQUIRED
+                    "listeners=SASL_SSL://:1\nlistener.name.admin.ssl.client.auth=required\n",
+                    unapplied);
+    assert_rejected("listener.name.admin.ssl.client.auth=required\n",
+                    "cannot apply to admin, whose protocol PLAINTEXT has no TLS");
+    assert_rejected("listeners=SASL_SSL://:1\nssl.client.auth=true\n",
+                    "ssl.client.auth=true: must be none, requested or required");
+#undef REQUIRED
+}
+
 Test(config_check, keys_of_one_listener)
 {
     config_stage_load(
