@@ -43,3 +43,20 @@ struct span text_file_next_line(struct span *rest)
     }
     return span_of(text.data, len);
 }
+
+static bool is_blank(uint8_t byte)
+{
+    return byte == ' ' || byte == '\t';
+}
+
+bool text_file_has_comment(struct span value)
+{
+    for (size_t i = 0; i < value.len; i++) {
+        bool begins_word = i == 0 || is_blank(value.data[i - 1]);
+        bool precedes_blank = i + 1 < value.len && is_blank(value.data[i + 1]);
+        if (value.data[i] == '#' && (begins_word || precedes_blank)) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -15,4 +15,8 @@ struct span text_file_skip_mark(struct span text);
  * mark, which any line may have after files were concatenated. */
 struct span text_file_next_line(struct span *rest);
 
+/* Whether [value], the trimmed end of a line, seems to include a comment: it begins with #, or has
+ * one beside a blank. */
+bool text_file_has_comment(struct span value);
+
 #endif

@@ -203,6 +203,13 @@ static void cut_listener(struct span *key, char listener[ENDPOINT_NAME_BYTES])
     *key = span_of(dot + 1, key->len - from - len - 1);
 }
 
+const struct config_row *config_find_row(struct span key)
+{
+    char listener[ENDPOINT_NAME_BYTES];
+    cut_listener(&key, listener);
+    return find_row(key);
+}
+
 static bool check_number(const struct config_row *row,
                          const char *text,
                          int64_t *number,

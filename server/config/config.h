@@ -138,6 +138,9 @@ bool config_set(struct config *config,
                 const char *where,
                 struct buf *errors);
 
+/* The row of [key], which may have a listener's prefix. NULL: the key is unknown. */
+const struct config_row *config_find_row(struct span key);
+
 /* Returns the key whose spelling is nearest to [key], or NULL if none is near. */
 const char *config_nearest(struct span key);
 

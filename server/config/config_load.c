@@ -2,6 +2,7 @@
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -54,6 +55,64 @@ static bool is_comment(struct span line)
     return line.data[0] == '#' || line.data[0] == '!';
 }
 
+enum directory_content { DIRECTORY_MISSING_OR_EMPTY, DIRECTORY_HAS_ENTRIES, DIRECTORY_UNKNOWN };
+
+static enum directory_content content_of(const char *path)
+{
+    DIR *directory = opendir(path);
+    if (directory == NULL) {
+        return errno == ENOENT ? DIRECTORY_MISSING_OR_EMPTY : DIRECTORY_UNKNOWN;
+    }
+    int entries = 0;
+    while (readdir(directory) != NULL) {
+        entries++;
+    }
+    closedir(directory);
+    return entries > 2 ? DIRECTORY_HAS_ENTRIES : DIRECTORY_MISSING_OR_EMPTY; /* "." and ".." */
+}
+
+/* A node of an earlier release has taken the comment for a part of the path. If the operator only
+ * removed the comment, the node would start without that data. */
+static void report_misplaced_data(const struct config_row *row,
+                                  struct span value,
+                                  const char *where,
+                                  struct buf *errors)
+{
+    if (strcmp(row->key, "data.dir") != 0 && strcmp(row->key, "backup.dir") != 0) {
+        return;
+    }
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%.*s", (int)value.len, (const char *)value.data);
+    if (content_of(path) == DIRECTORY_HAS_ENTRIES) {
+        config_error(errors,
+                     "%s: the directory \"%.800s\" holds data; while the node is stopped, move "
+                     "that to the directory that %s is meant to name",
+                     where, path, row->key);
+    }
+}
+
+/* A comment after a value would become a part of it, as it does in Kafka. */
+static void set_unless_commented(struct config *config,
+                                 struct span key,
+                                 struct span value,
+                                 const char *where,
+                                 struct buf *errors)
+{
+    const struct config_row *row = config_find_row(key);
+    /* A secret may have any character, and PEM has comments between its certificates. */
+    bool is_pem = memmem(value.data, value.len, "-----BEGIN", strlen("-----BEGIN")) != NULL;
+    bool may_have_comment = row == NULL || config_is_secret(row) || is_pem;
+    if (may_have_comment || !text_file_has_comment(value)) {
+        config_set(config, key, value, where, errors);
+        return;
+    }
+    config_error(errors,
+                 "%s: %s: a comment needs a line of its own; if the # is a part of the value, set "
+                 "the key with a flag",
+                 where, row->key);
+    report_misplaced_data(row, value, where, errors);
+}
+
 static void load_line(struct config *config,
                       struct span line,
                       const char *where,
@@ -71,7 +130,7 @@ static void load_line(struct config *config,
         config_error(errors, "%s: duplicate key %.*s; remove one of the lines", where, (int)key.len,
                      (const char *)key.data);
     } else {
-        config_set(config, key, value, where, errors);
+        set_unless_commented(config, key, value, where, errors);
     }
 }
 
@@ -246,8 +305,9 @@ static void load_environment(struct config *config,
         }
         char where[KEY_BYTES_MAX + 32];
         snprintf(where, sizeof where, "environment: %.*s", (int)len, name);
-        config_set(config, span_from_cstr(row->key), endpoint_trim(span_from_cstr(equals + 1)),
-                   where, errors);
+        /* The files of variables that systemd and Docker read pass such a comment on, too. */
+        struct span value = endpoint_trim(span_from_cstr(equals + 1));
+        set_unless_commented(config, span_from_cstr(row->key), value, where, errors);
     }
 }
 
@@ -401,20 +461,6 @@ static const char *only_data_dir(int argc, const char *const *argv, const char *
     return flag.value == NULL ? argv[2] : flag.value;
 }
 
-static bool is_missing_or_empty(const char *path)
-{
-    DIR *directory = opendir(path);
-    if (directory == NULL) {
-        return errno == ENOENT;
-    }
-    int entries = 0;
-    while (readdir(directory) != NULL) {
-        entries++;
-    }
-    closedir(directory);
-    return entries <= 2; /* "." and ".." */
-}
-
 /* The packages let only the service read the default file. Any user may still try a new node, which
  * is alone and on loopback. The file may be meant to secure existing data, or the ports that
  * further settings open, so with those it must be read. */
@@ -423,7 +469,7 @@ static enum file_need need_of_default_file(int argc,
                                            const char *const *environment)
 {
     const char *data_dir = only_data_dir(argc, argv, environment);
-    bool is_trial = data_dir != NULL && is_missing_or_empty(data_dir);
+    bool is_trial = data_dir != NULL && content_of(data_dir) == DIRECTORY_MISSING_OR_EMPTY;
     return is_trial ? FILE_IF_PERMITTED : FILE_IF_PRESENT;
 }
 

@@ -15,6 +15,10 @@ In order of precedence, set a key with a flag (`--node.id=1`), an environment va
 backslash continues the line; other backslashes are literal. `rosterd --check-config` validates the
 settings, the addresses and the data directory without starting the node.
 
+A comment needs a line of its own. So a value in the file or the environment is rejected if it
+begins with `#` or has one beside a blank, unless it is a [secret](#secret-keys) or PEM. A flag
+takes any value.
+
 Words such as `true` and `info` may have any letter case. Like all text files that Roster reads, the
 file is UTF-8. It may have a byte order mark, and its lines may end in LF, CRLF or CR.
 

@@ -81,7 +81,7 @@ static bool read_line(struct span line, struct token *token)
         token->digest[i / 2] = (uint8_t)(token->digest[i / 2] << 4 | value);
     }
     token->user = endpoint_trim(span_of(line.data + DIGITS, line.len - DIGITS));
-    return true;
+    return !text_file_has_comment(token->user);
 }
 
 static void forget(struct tokens *tokens)
@@ -129,7 +129,7 @@ static bool load(struct tokens *tokens, char *message, size_t message_len)
     if (bad_line != 0) {
         snprintf(message, message_len,
                  "http.tokens.file: %.300s:%d: expected the token's SHA-256 as 64 hexadecimal "
-                 "digits, a space, and a user name",
+                 "digits, a space, and a user name; a comment needs a line of its own",
                  tokens->path, bad_line);
     }
     return bad_line == 0;

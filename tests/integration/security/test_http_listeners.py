@@ -185,6 +185,7 @@ class Logins(https_api.Case):
 
         self.assertEqual(check(good.ljust(256 << 10)), "")
         self.assertIn("longer than 256 KiB", check(good.ljust((256 << 10) + 1)))
+        self.assertRegex(check(good.strip() + " # until May\n"), "tokens:1: .* a comment needs")
         self.assertIn("tokens:2: expected the token's SHA-256", check(good + "a-token ann\n"))
         self.wait_log(self.cluster, 1, "tokens_incomplete count=1", 2)
         self.assertEqual(

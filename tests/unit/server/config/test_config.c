@@ -1,5 +1,7 @@
 /* Where the values of keys come from: config_load(). */
+#include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "tests/unit/server/config/config_fixture.h"
@@ -58,6 +60,64 @@ Test(config, file_mistakes_report_where)
     assert_message("file:3: duplicate key node.id");
     assert_message("file:4: unknown key \"node.ids\"; did you mean node.id?");
     assert_message("file:5: unknown key \"bogus\"\n");
+}
+
+Test(config, a_comment_after_a_value_is_rejected)
+{
+    config_stage_load(
+        "data.dir=/var/lib/roster  # on the SSD\nsuper.users=User:ann\t#and bob\n"
+        "backup.dir= #off\nlistener.name.admin.ssl.key.location=/k# old\nnode.id=1 # first\n"
+        "gateway.groups=a,\\\n  # not b\n");
+    assert_message("file:1: data.dir: a comment needs a line of its own");
+    assert_message("file:2: super.users: a comment");
+    assert_message("file:3: backup.dir: a comment");
+    assert_message("file:4: ssl.key.location: a comment");
+    assert_message("file:5: node.id: a comment");
+    assert_message("file:6: gateway.groups: a comment");
+    cr_assert_null(strstr(config_stage_messages(), "holds data"));
+
+    const char *const argv[] = {"rosterd", "--config=/dev/null", NULL};
+    const char *const environment[] = {"ROSTER_DATA_DIR=/data # on the SSD", NULL};
+    load_all(argv, environment);
+    assert_message("environment: ROSTER_DATA_DIR: data.dir: a comment");
+}
+
+Test(config, a_hash_that_is_no_comment)
+{
+    config_stage_load(
+        "ssl.key.password=a # b\nlistener.name.admin.ssl.keystore.password=#c\n"
+        "data.dir=/srv/c#/a#b\n");
+    const char *const argv[] = {"rosterd", "--config=/dev/null", "--super.users=User:CN=a #1",
+                                NULL};
+    const char *const environment[] = {
+        "ROSTER_SSL_TRUSTSTORE_CERTIFICATES=# Issuer: CN=a\n-----BEGIN CERTIFICATE-----", NULL};
+    load_all(argv, environment);
+    assert_silent();
+    cr_assert_str_eq(config.ssl_key_password, "a # b");
+    cr_assert_str_eq(config.data_dir, "/srv/c#/a#b");
+    cr_assert_str_eq(config.super_users, "User:CN=a #1");
+}
+
+Test(config, data_in_a_directory_with_a_comment_must_be_moved)
+{
+    char directory[] = "/tmp/roster-config # on the SSD XXXXXX";
+    char entry[64];
+    char text[160];
+    cr_assert_not_null(mkdtemp(directory));
+    snprintf(entry, sizeof entry, "%s/raft", directory);
+    snprintf(text, sizeof text, "data.dir=%s\nbackup.dir=%s\n", directory, directory);
+    config_stage_load(text);
+    bool is_empty_reported = strstr(config_stage_messages(), "holds data") != NULL;
+    cr_assert_eq(mkdir(entry, 0700), 0);
+    config_stage_load(text);
+    rmdir(entry);
+    rmdir(directory);
+
+    cr_assert_not(is_empty_reported);
+    assert_message(directory);
+    assert_message(
+        "holds data; while the node is stopped, move that to the directory that data.dir");
+    assert_message("move that to the directory that backup.dir");
 }
 
 Test(config, nearest_key)
