@@ -1,11 +1,13 @@
 /* rosterd: loads the configuration, then runs a node until it is signalled to stop. */
 #include <errno.h>
+#include <jansson.h>
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/base/soft_ensure.h"
 #include "rpc/build.h"
 #include "server/admin/admin.h"
@@ -394,6 +396,8 @@ int main(int argc, char **argv)
     struct buf errors = BUF_EMPTY;
     size_thread_pool();
     configure_malloc();
+    /* Otherwise Jansson would go on without what it could not allocate. */
+    json_set_alloc_funcs(memory_alloc, free);
     log_detect_journal();
     log_reopen_terminal();
     seed_hash_tables();

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "rpc/base/text_file.h"
 #include "server/auth/jwt.h"
@@ -85,11 +87,12 @@ static char *read_identity(struct download *download, const struct config *confi
         }
         struct span line = endpoint_trim(text_file_next_line(&text));
         *token = strndup((const char *)line.data, line.len);
+        ensure(*token != NULL);
     }
 
     char *issuer;
     if (config->token_issuer[0] != '\0') {
-        issuer = strdup(config->token_issuer);
+        issuer = memory_strdup(config->token_issuer);
     } else {
         issuer = jwt_issuer(span_from_cstr(*token));
     }

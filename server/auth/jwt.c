@@ -4,6 +4,7 @@
 #include <jansson.h>
 #include <openssl/err.h>
 
+#include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "rpc/base/span_split.h"
 #include "server/auth/base64.h"
@@ -180,7 +181,7 @@ char *jwt_issuer(struct span token)
         json_t *claims = json_loadb((const char *)payload, len, JSON_REJECT_DUPLICATES, NULL);
         const json_t *claim = json_object_get(claims, "iss");
         if (json_string_length(claim) > 0) {
-            issuer = strdup(json_string_value(claim));
+            issuer = memory_strdup(json_string_value(claim));
         }
         json_decref(claims);
     }

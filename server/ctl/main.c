@@ -8,6 +8,7 @@
 
 #include "rpc/base/arena.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "server/ctl/cli/completion.h"
 #include "server/ctl/cli/duration.h"
@@ -326,6 +327,9 @@ static void on_failed_check(const char *condition, const char *file, int line, c
 
 int main(int argc, char **argv)
 {
+    /* Otherwise a failed allocation would silently leave an item out of an array or an object. */
+    json_set_alloc_funcs(memory_alloc, free);
+
     /* `rosterctl work` runs this program again under this name. */
     if (strcmp(argv[0], WATCHDOG_NAME) == 0) {
         return watchdog_run(argc, argv);

@@ -117,6 +117,7 @@ bool csv_file_parse(const char *name, struct span text, csv_row_fn *take, void *
     struct csv_file file = {.name = name, .take = take, .ctx = ctx};
     struct csv_parser parser;
     ensure(csv_init(&parser, CSV_STRICT | CSV_REPALL_NL) == 0);
+    csv_set_realloc_func(&parser, memory_resize);
     csv_set_delim(&parser, find_delimiter(text));
 
     for (size_t number = 1; text.len > 0 && !file.has_failed; number++) {

@@ -18,6 +18,20 @@ enum {
     POLL_PAUSE_MS_MAX = 1000,
 };
 
+/* realloc() takes a size of 0, and memory_resize() does not. */
+static void *resize(void *memory, size_t size)
+{
+    return memory_resize(memory, max(size, (size_t)1));
+}
+
+/* libcurl copies the text of an option. If that failed, the request would go out without it: as a
+ * GET, for example, whose success would be taken for that of the change. */
+static void init_libcurl(void)
+{
+    ensure(curl_global_init_mem(CURL_GLOBAL_DEFAULT, memory_alloc, free, resize, memory_strdup,
+                                memory_new_array) == CURLE_OK);
+}
+
 struct client *client_new(const char *nodes, int64_t timeout_ms, const char **problem)
 {
     struct client *client = memory_new(sizeof *client);
@@ -27,7 +41,7 @@ struct client *client_new(const char *nodes, int64_t timeout_ms, const char **pr
         client_free(client);
         return NULL;
     }
-    ensure(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
+    init_libcurl();
     client->curl = curl_easy_init();
     ensure(client->curl != NULL);
     return client;
@@ -56,7 +70,7 @@ struct client *client_fork(const struct client *client)
     struct client *copy = memory_new(sizeof *copy);
     *copy =
         (struct client){.nodes = client->nodes, .at = client->at, .timeout_ms = client->timeout_ms};
-    ensure(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
+    init_libcurl();
     copy->curl = curl_easy_init();
     ensure(copy->curl != NULL);
     return copy;

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "rpc/base/ensure.h"
 #include "rpc/base/shell.h"
 #include "server/ctl/cli/instant.h"
 #include "server/ctl/client/client.h"
@@ -346,6 +347,7 @@ static enum ctl_status add_scope(struct seek *seek, const char *scope)
     if (scope != NULL) {
         size_t len = strcspn(scope, "/:");
         topic = strndup(scope, len);
+        ensure(topic != NULL);
         shard = scope[len] != '\0' ? scope + len + 1 : NULL;
     }
 

@@ -60,6 +60,25 @@ class EndlessInput(Case):
             error = self.run_capped(["shard", verb, "named", "--", *endless])
             self.assertIn("limit of 32 MiB", error)
 
+    @pytest.mark.skipif(not memory.IS_SANITIZED, reason="only the sanitizer limits one allocation")
+    def test_a_part_of_a_list_is_not_sent(self):
+        """The text fits into 1 MiB, but an array with a pointer to each name does not."""
+        self.run_capped(["shard", "create", "named", "first", "last"], status=OK)
+        names = self.cluster.directory / "names"
+        names.write_text("a\n" * 140_000 + "first\nlast\n")
+        options = "ASAN_OPTIONS=max_allocation_size_mb=1:allocator_may_return_null=1"
+        done = subprocess.run(
+            ["env", options, *self.command("shard", "sync", "named", "cat", names)],
+            capture_output=True,
+            text=True,
+            timeout=30 * timing.TIMEOUT_FACTOR,
+            check=False,
+        )
+        shards = http_api.get(self.cluster, 1, "/v1/topics/named/shards").json["shards"]
+        self.assertEqual([shard["phase"] for shard in shards], ["live", "live"], done)
+        self.assertEqual(done.returncode, -signal.SIGABRT, done)
+        self.assertIn("out of memory", done.stderr)
+
     def test_a_password(self):
         error = self.run_capped(["user", "add", "ann", "--new-password-file", "/dev/zero"])
         self.assertIn("exceeds 65536 bytes", error)
