@@ -21,6 +21,7 @@ add_executable(rosterctl
     cli/instant.c
     cli/interrupt.c
     cli/json_items.c
+    cli/json_shape.c
     cli/line.c
     cli/list.c
     cli/output.c
@@ -67,6 +68,7 @@ add_executable(rosterctl
     commands/list_command.c
     commands/named_shards.c
     commands/offsets_csv.c
+    commands/offsets_json.c
     commands/quota.c
     commands/recover.c
     commands/restore.c

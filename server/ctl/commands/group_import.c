@@ -10,51 +10,25 @@
 #include "server/ctl/cli/preview.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/offsets_csv.h"
+#include "server/ctl/commands/offsets_json.h"
 #include "server/ctl/commands/seek_plan.h"
-
-/* What a file holds. The leader checks the items. */
-struct import_file {
-    json_t *plan;     /* as in seek_plan.h */
-    json_t *at_start; /* a plan for the shards that had no offset */
-    json_t *started;  /* the body of a request for each topic's start */
-};
-
-static bool read_json(const char *name, struct span text, const struct import_file *file)
-{
-    json_t *json = input_parse_json(name, text, JSON_ALLOW_NUL);
-    if (json == NULL) {
-        return false;
-    }
-    json_array_extend(file->plan, json_object_get(json, "offsets"));
-    json_array_extend(file->at_start, json_object_get(json, "at_start"));
-    const json_t *topics = json_object_get(json, "started");
-    const json_t *times = json_object_get(json, "start_timestamp_ms");
-    for (size_t i = 0; i < json_array_size(topics); i++) {
-        json_t *topic = json_array_get(topics, i);
-        json_t *time = json_object_get(times, json_string_value(topic));
-        json_array_append_new(file->started, json_pack("{ss sO sO*}", "start_from", "earliest",
-                                                       "topic", topic, "start_timestamp_ms", time));
-    }
-    json_decref(json);
-    return true;
-}
 
 static bool parse(const char *name,
                   struct span text,
                   const char *group,
-                  const struct import_file *file)
+                  const struct offsets_file *file)
 {
     if (!input_check_text(name, text)) {
         return false;
     }
     struct span content = endpoint_trim(text_file_skip_mark(text));
     if (content.len > 0 && content.data[0] == '{') {
-        return read_json(name, text, file);
+        return offsets_json_read(name, text, file);
     }
     return offsets_csv_read(name, text, group, file->plan);
 }
 
-static bool read_file(const char *name, const char *group, const struct import_file *file)
+static bool read_file(const char *name, const char *group, const struct offsets_file *file)
 {
     struct buf text = BUF_EMPTY;
     bool is_valid = input_read(name, &text);
@@ -125,7 +99,7 @@ static bool has_moved(const json_t *row)
  * others need no stored offset, and may be gone. */
 static enum ctl_status plan_rewinds(struct ctl *ctl,
                                     const char *group,
-                                    const struct import_file *file)
+                                    const struct offsets_file *file)
 {
     json_t *present = json_array();
     enum ctl_status status = fetch_present(ctl, group, present);
@@ -337,7 +311,7 @@ enum ctl_status group_import_run(struct ctl *ctl, int argc, char **argv)
     /* The offsets of an export or an undo were real, so the reported end is more likely wrong. */
     ctl->group_seek.allows_beyond_end = true;
     enum ctl_status status = CTL_OK;
-    struct import_file file = {.plan = plan, .at_start = json_array(), .started = started};
+    struct offsets_file file = {.plan = plan, .at_start = json_array(), .started = started};
     if (!read_file(argv[1], group, &file)) {
         status = CTL_USAGE;
     } else if (json_array_size(file.at_start) > 0) {

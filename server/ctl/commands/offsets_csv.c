@@ -18,7 +18,9 @@ struct reader {
     /* The latest header sets these, or else the first row. A row of another shape is an error: an
      * offset such as 1,700 would otherwise turn its topic into a group, and be left out. */
     size_t position[COLUMNS];
-    size_t width; /* 0: not known yet */
+    size_t width;      /* 0: not known yet */
+    size_t other_rows; /* of other groups */
+    size_t first_other_line;
 };
 
 /* Whether [field] is [word], apart from letter case, spaces, hyphens and underscores. */
@@ -119,7 +121,7 @@ static bool check_width(struct reader *reader, const struct csv_row *row)
     return row->count == reader->width;
 }
 
-static bool take_offset(const struct reader *reader, const struct csv_row *row)
+static bool take_offset(struct reader *reader, const struct csv_row *row)
 {
     const size_t *position = reader->position;
     const char *group = position[GROUP] == ABSENT ? reader->group : row->fields[position[GROUP]];
@@ -144,10 +146,15 @@ static bool take_offset(const struct reader *reader, const struct csv_row *row)
         return false;
     }
 
-    if (strcmp(group, reader->group) == 0) {
-        json_array_append_new(reader->plan, json_pack("{ss sI sI}", "topic", topic, "partition",
-                                                      partition, "offset", offset));
+    if (strcmp(group, reader->group) != 0) {
+        if (reader->other_rows == 0) {
+            reader->first_other_line = row->line;
+        }
+        reader->other_rows++;
+        return true;
     }
+    json_array_append_new(reader->plan, json_pack("{ss sI sI}", "topic", topic, "partition",
+                                                  partition, "offset", offset));
     return true;
 }
 
@@ -166,5 +173,10 @@ static bool take_row(void *ctx, const struct csv_row *row)
 bool offsets_csv_read(const char *name, struct span text, const char *group, json_t *plan)
 {
     struct reader reader = {.name = name, .group = group, .plan = plan};
-    return csv_file_parse(name, text, take_row, &reader);
+    bool is_valid = csv_file_parse(name, text, take_row, &reader);
+    if (is_valid && reader.other_rows > 0) {
+        ctl_error("rows of other groups that are left out: %zu, the first at %s:%zu",
+                  reader.other_rows, name, reader.first_other_line);
+    }
+    return is_valid;
 }

@@ -7,8 +7,8 @@
 
 #include "rpc/base/span.h"
 
-/* Appends the rows of [group], or all if they name no group, to [plan] (seek_plan.h). [name] is the
- * file's. Returns false after printing an error. */
+/* Appends the rows of [group], or all if they name no group, to [plan] (seek_plan.h). It prints how
+ * many others there are. [name] is the file's. Returns false after printing an error. */
 bool offsets_csv_read(const char *name, struct span text, const char *group, json_t *plan);
 
 #endif

@@ -19,6 +19,7 @@
 #include "server/core/state/topic/shard_names.h"
 #include "server/ctl/cli/input.h"
 #include "server/ctl/cli/interrupt.h"
+#include "server/ctl/cli/json_shape.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/named_shards.h"
@@ -523,6 +524,8 @@ static void walk(struct import *import)
                 "is not active, sealed or retired");
         require(import, number_at(field(import, p, "children"), 0) < count, p,
                 "has a child that is missing");
+        require(import, import->is_named || field(import, p, "name") == NULL, p,
+                "has a name, so partition 0 needs its phase");
     }
 
     if (import->is_named) {
@@ -567,6 +570,40 @@ static void print(const struct import *import)
     }
 }
 
+static const struct json_shape_field shard_fields[] = {
+    {"partition", JSON_SHAPE_INTEGER},
+    {"name", JSON_SHAPE_STRING},
+    {"former_name", JSON_SHAPE_STRING},
+    {"state", JSON_SHAPE_STRING},
+    {"phase", JSON_SHAPE_STRING},
+    {"end", JSON_SHAPE_INTEGER},
+    {"weight", JSON_SHAPE_INTEGER},
+    {"parents", JSON_SHAPE_INTEGERS},
+    {"parent_names", JSON_SHAPE_ARRAY},
+    {"parent_keys", JSON_SHAPE_ARRAY},
+    {"children", JSON_SHAPE_INTEGERS},
+    {"stream", JSON_SHAPE_BOOLEAN},
+    {"unlisted", JSON_SHAPE_BOOLEAN},
+    {"retention_left_ms", JSON_SHAPE_INTEGER},
+    {},
+};
+
+/* Returns false after printing an error. */
+static bool check_shapes(const char *name, const json_t *shards)
+{
+    if (json_array_size(shards) == 0) {
+        ctl_error("%s is not an export of a topic: it has no shards", name);
+        return false;
+    }
+    for (size_t i = 0; i < json_array_size(shards); i++) {
+        if (!json_shape_check(json_array_get(shards, i), shard_fields, "%s: shards[%zu]", name,
+                              i)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Returns NULL after printing an error. */
 static json_t *load(const char *name)
 {
@@ -589,8 +626,7 @@ enum ctl_status topic_import_run(struct ctl *ctl, int argc, char **argv)
     struct import import = {
         .ctl = ctl, .topic = argv[0], .shards = json_object_get(file, "shards")};
     (void)argc;
-    if (json_array_size(import.shards) == 0) {
-        ctl_error("%s is not an export of a topic: it has no shards", argv[1]);
+    if (!check_shapes(argv[1], import.shards)) {
         json_decref(file);
         return CTL_USAGE;
     }

@@ -108,8 +108,65 @@ class Offsets(Case):
         error = self.ctl("group", "import", "g", self.file(floats), status=REJECTED)
         self.assertIn('"partition" must be an integer', error)
 
+    def test_json_of_another_shape_changes_nothing(self):
+        row = {"topic": "jobs", "partition": 0, "offset": 1700}
+        good = {"offsets": [row], "started": ["jobs"]}
+        for change, message in (
+            ({"offsets": row}, '"offsets" must be an array'),
+            ({"offsets": None}, '"offsets" must be an array'),
+            ({"Offsets": [row]}, 'unknown key "Offsets"; valid keys are: offsets'),
+            ({"started": "jobs"}, '"started" must be an array of strings'),
+            ({"started": [7]}, '"started" must be an array of strings'),
+            ({"start_timestamp_ms": 5}, '"start_timestamp_ms" must be an object'),
+            ({"start_timestamp_ms": {"jobs": "5"}}, 'of "jobs" must be an integer'),
+            ({"start_timestamp_ms": {"job": 5}}, '"started" must list that topic'),
+            ({"at_start": row}, '"at_start" must be an array'),
+            ({"at_start": [[row]]}, "at_start[0] must be an object"),
+            ({"at_start": [row, {**row, "Name": "a"}]}, 'at_start[1]: unknown key "Name"'),
+            ({"at_start": [{**row, "partition": 1.0}]}, '"partition" must be an integer'),
+            ({"at_start": [{"topic": "jobs", "offset": 0}]}, 'a "name" or a "partition"'),
+        ):
+            with self.subTest(change=change):
+                path = self.file(json.dumps(good | change))
+                error = self.ctl("group", "import", "g", path, "--execute", status=USAGE)
+                self.assertIn(message, error)
+        misspelt = self.file(json.dumps({"offsets": [{**row, "Metadata": "page-17"}]}))
+        error = self.ctl("group", "import", "g", misspelt, "--execute", status=REJECTED)
+        self.assertIn("Metadata", error)
+        self.assertEqual(json.loads(self.ctl("group", "list", "-o", "json"))["groups"], [])
+
+        # This is what jq '{offsets, at_start, started, start_timestamp_ms}' leaves.
+        lacking = dict.fromkeys(("at_start", "started", "start_timestamp_ms"))
+        self.assertEqual(self.planned(json.dumps(good | lacking)), [("jobs", 0, 1700)])
+
+    def test_rows_of_other_groups_are_counted(self):
+        address = f"127.0.0.1:{self.cluster.admin_ports[1]}"
+        path = self.file("g,jobs,0,5\nG,jobs,1,1700\nother,jobs,0,9\n")
+        done = rosterctl("-b", address, "group", "import", "g", path, "--execute")
+        self.assertEqual(done.returncode, OK, done)
+        self.assertIn(f"other groups that are left out: 2, the first at {path}:2", done.stderr)
+        self.assertEqual(self.ctl("group", "export", "g", "--csv"), "jobs,0,5\n")
+        done = rosterctl("-b", address, "group", "import", "g", self.file("g,jobs,0,5\n"))
+        self.assertNotIn("other groups", done.stderr)
+
 
 class OtherFiles(Case):
+    def test_a_topic_of_another_shape(self):
+        self.ctl("shard", "create", "bots", "alice", "bob")
+        first, second = json.loads(self.ctl("topic", "export", "bots"))["shards"]
+        without_phase = {key: value for key, value in first.items() if key != "phase"}
+        for shards, message in (
+            ([first, {**second, "parents": 0}], '"parents" must be an array of integers'),
+            ([first, {**second, "parents": ["alice"]}], '"parents" must be an array of integers'),
+            ([first, {**second, "weight": "3"}], 'shards[1]: "weight" must be an integer'),
+            ([first, {**second, "unlisted": "true"}], '"unlisted" must be true or false'),
+            ([first, {**second, "Weight": 3}], 'unknown key "Weight"'),
+            ([without_phase, second], "has a name, so partition 0 needs its phase"),
+        ):
+            with self.subTest(shards=shards):
+                path = self.file(json.dumps({"shards": shards}))
+                self.assertIn(message, self.ctl("topic", "import", "copy", path, status=USAGE))
+
     def test_a_topic(self):
         text = self.ctl("topic", "export", "jobs")
         self.assert_reads_like_clean(text, "topic", "import", "copy")

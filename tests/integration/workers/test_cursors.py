@@ -333,8 +333,8 @@ class StartTime(Case):
         self.ctl("shard create mails a")
         self.join(topic="mails", count=1, start_from="latest").leave()
         export = json.loads(self.export())
-        for jobs_ms, status in (("invalid", REJECTED), (TIME_MS, UNKNOWN)):
-            export["start_timestamp_ms"] = {"jobs": jobs_ms, "mails": "invalid"}
+        for jobs_ms, status in ((-1, REJECTED), (TIME_MS, UNKNOWN)):
+            export["start_timestamp_ms"] = {"jobs": jobs_ms, "mails": -1}
             done = self.ctl("group import g - --execute", json.dumps(export), status)
         self.assertIn("repeat the import", done.stderr)
         self.assertEqual(self.positions(), [CURSOR, TIME_MS])
