@@ -31,6 +31,7 @@ add_executable(rosterctl
     cli/table.c
     cli/time_limit.c
     client/attempt.c
+    client/ca_store.c
     client/client.c
     client/parallel.c
     client/port_probe.c
@@ -91,7 +92,7 @@ add_executable(rosterctl
     manifest/manifest.c
     manifest/manifest_read.c)
 target_link_libraries(rosterctl PRIVATE blocking_io ctlwork rpc roster_options PkgConfig::CURL PkgConfig::JANSSON
-    PkgConfig::CRYPTO PkgConfig::YAML ${CSV_LIBRARY} Threads::Threads)
+    PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::YAML ${CSV_LIBRARY} Threads::Threads)
 set_target_properties(rosterctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/server)
 install(TARGETS rosterctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/rosterctl.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)

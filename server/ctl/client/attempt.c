@@ -11,6 +11,7 @@
 #include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
+#include "server/ctl/client/ca_store.h"
 #include "server/ctl/client/credentials.h"
 #include "server/ctl/client/kafka_port.h"
 #include "server/system/backup_file.h"
@@ -131,6 +132,7 @@ static void set_up(struct client *client,
     curl_easy_setopt(curl, CURLOPT_USERAGENT, "rosterctl/" ROSTER_VERSION);
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, client->error);
     credentials_apply(curl);
+    ca_store_apply(curl, url);
     addresses_apply(&client->addresses, curl);
     curl_easy_setopt(curl, CURLOPT_PROXY, "");
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);

@@ -6,6 +6,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/build.h"
 #include "server/ctl/client/attempt.h"
+#include "server/ctl/client/ca_store.h"
 #include "server/ctl/client/credentials.h"
 
 enum { RESPONSE_BYTES_MAX = 16 << 20 };
@@ -40,6 +41,7 @@ static void prepare(struct query *query, const char *node, const char *path, int
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, &query->response);
     credentials_apply(curl);
+    ca_store_apply(curl, node);
 }
 
 static json_t *response_of(const struct query *query)
