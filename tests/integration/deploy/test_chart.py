@@ -190,3 +190,37 @@ def test_an_installed_release_keeps_its_storage_class(template, claim, tmp_path)
     command = template.replace(f"{ROOT}/deploy/chart", str(chart))
     text = run(command, json.dumps({"global": {"storageClass": "shared"}}))
     assert re.findall(r'storageClassName: "?(\w*)', text) == list(claim.values())
+
+
+@pytest.mark.parametrize(
+    "values",
+    [
+        "provisioning: {topics: {t: {shards: [a, NAME]}}}",
+        "provisioning: {acls: {ann: [{role: worker, groups: [NAME]}]}}",
+        "provisioning: {acls: {ann: [{role: worker, topics: [NAME]}]}}",
+        "provisioning: {quotas: [{user: NAME, request_percentage: 50}]}",
+        "provisioning: {quotas: [{client_id: NAME, request_percentage: 50}]}",
+        "config: {broker.rack: NAME, coordinator.max.groups: 1000}",
+        "config: {gateway.groups: NAME}",
+        "config: {gateway.sasl.username: NAME}",
+        "config: {sasl.oauthbearer.expected.audience: NAME}",
+    ],
+)
+def test_a_name_arrives_unchanged_or_is_rejected(template, values):
+    if values.startswith("provisioning"):
+        template = template.replace("statefulset", "provisioning")
+    for name in "81384788765712384", "no", "010":
+        done = attempt(template, values.replace("NAME", name))
+        assert done.returncode != 0 and "string" in done.stderr, name
+        assert re.search(f'["=]{name}"', run(template, values.replace("NAME", f'"{name}"')))
+
+
+@pytest.mark.parametrize(
+    "entry", ["topics: {NAME: {partitions: 1}}", "groups: {NAME: {}}", "acls: {NAME: []}"]
+)
+def test_a_key_that_has_become_a_boolean_is_rejected(template, entry):
+    template = template.replace("statefulset", "provisioning")
+    values = f"provisioning: {{{entry}}}"
+    done = attempt(template, values.replace("NAME", "no"))
+    assert done.returncode != 0 and "false" in done.stderr
+    assert '"no":' in run(template, values.replace("NAME", '"no"'))
