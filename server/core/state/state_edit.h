@@ -52,7 +52,7 @@ struct state {
     struct sorted_array users;   /* struct user */
     struct table users_by_name;
     uint64_t users_hash;      /* the sum of their hashes */
-    uint64_t user_deleted_at; /* node-local; see user_deletions() */
+    uint64_t user_revoked_at; /* node-local; see user_revocations() */
     struct staged *staged;
     struct staged **staged_last;
     struct acls acls;

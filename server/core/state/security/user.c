@@ -108,7 +108,7 @@ size_t user_count(const struct state *state)
 
 uint64_t user_revocations(const struct state *state)
 {
-    return state->user_deleted_at;
+    return state->user_revoked_at;
 }
 
 uint64_t user_hash_all(const struct state *state)
@@ -194,7 +194,7 @@ void user_put(struct state *state, const struct user *fields)
     } else {
         sorted_array_replace(&state->users, user->id, user);
         drop(state, old);
-        state->user_deleted_at = state->totals.index;
+        state->user_revoked_at = state->totals.index;
     }
     table_put(&state->users_by_name, key_hash(user->name), user);
     account(state, user, 1);
@@ -204,7 +204,7 @@ void user_remove(struct state *state, const struct user *user)
 {
     sorted_array_remove(&state->users, user->id);
     drop(state, user);
-    state->user_deleted_at = state->totals.index;
+    state->user_revoked_at = state->totals.index;
 }
 
 void user_clear(struct state *state, struct cow *cow)

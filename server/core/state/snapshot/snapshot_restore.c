@@ -34,7 +34,7 @@ static bool restore_header(struct snapshot_reader *restore, const void *body)
 
     /* A snapshot does not say what has changed, so assume that any topic or user has. */
     state->touched_all = row->topics_version;
-    state->user_deleted_at = row->index;
+    state->user_revoked_at = row->index;
     return row->next_id >= 1 && row->feature_level >= FEATURE_LEVEL_FIRST;
 }
 
