@@ -32,6 +32,7 @@ add_library(ctlwork STATIC
     work.c
     worker.c
     ../../config/endpoint.c
+    ../../core/state/offsets/offset_metadata.c
     ../../system/entropy.c
     ../../system/exposition.c
     ../../system/listen_socket.c

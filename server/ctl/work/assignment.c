@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "server/core/state/offsets/offset_metadata.h"
-#include "server/ctl/work/lines.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
 #include "server/system/log/log.h"
@@ -103,11 +102,11 @@ static size_t put(json_t *heartbeat, const char *list, const struct work_task *t
 
 static json_t *offset_to_json(const struct work_task *task)
 {
-    struct stream_position position = lines_split_metadata(buf_span(&task->metadata));
+    struct offset_metadata position = offset_metadata_decode(buf_span(&task->metadata));
     json_t *time = position.time_ms >= 0 ? json_integer(position.time_ms) : NULL;
     json_t *text = NULL;
-    if (position.cursor.len > 0) {
-        text = json_stringn((const char *)position.cursor.data, position.cursor.len);
+    if (position.text.len > 0) {
+        text = json_stringn((const char *)position.text.data, position.text.len);
     }
     bool is_cron_status = text != NULL && task->worker->options.schedule != NULL;
     const char *kind = is_cron_status ? "cron" : NULL;
@@ -301,19 +300,15 @@ static void handle_commit_result(struct work_task *task, const json_t *error)
 static void load_offset(struct work_task *task, const json_t *entry)
 {
     const json_t *text = json_object_get(entry, "text");
-    struct span cursor = span_of(json_string_value(text), json_string_length(text));
-    bool is_ambiguous = lines_split_metadata(cursor).cursor.len != cursor.len;
+    const json_t *time = json_object_get(entry, "timestamp_ms");
+    int64_t time_ms = json_is_integer(time) ? json_integer_value(time) : -1;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct span metadata = offset_metadata_encode(
+        &arena, time_ms, span_of(json_string_value(text), json_string_length(text)));
     task->offset = number_of(entry, "offset");
-    if (json_is_integer(json_object_get(entry, "timestamp_ms"))) {
-        char time[32];
-        int len =
-            snprintf(time, sizeof time, "ts=%lld%s", (long long)number_of(entry, "timestamp_ms"),
-                     json_string_length(text) > 0 ? " " : "");
-        buf_append(&task->metadata, time, (size_t)len);
-    } else if (is_ambiguous) {
-        buf_append(&task->metadata, OFFSET_METADATA_NO_TIME, strlen(OFFSET_METADATA_NO_TIME));
-    }
-    buf_append(&task->metadata, cursor.data, cursor.len);
+    buf_append(&task->metadata, metadata.data, metadata.len);
+    arena_close(&arena);
 }
 
 /* Returns NULL if the shard has a task. So a new owner epoch waits for the end of the old one. */

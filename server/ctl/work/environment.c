@@ -7,9 +7,9 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "server/core/state/offsets/offset_metadata.h"
 #include "server/ctl/client/credentials.h"
 #include "server/ctl/work/cron_job.h"
-#include "server/ctl/work/lines.h"
 #include "server/ctl/work/options.h"
 #include "server/ctl/work/task.h"
 
@@ -99,10 +99,10 @@ void environment_capture(void)
     }
 }
 
-static void set_stream_position(char **own, struct stream_position position)
+static void set_stream_position(char **own, struct offset_metadata position)
 {
-    if (position.cursor.len > 0) {
-        own[CURSOR] = span_entry(names[CURSOR], position.cursor);
+    if (position.text.len > 0) {
+        own[CURSOR] = span_entry(names[CURSOR], position.text);
     } else if (position.time_ms >= 0) {
         own[START_TIMESTAMP] = number_entry(names[START_TIMESTAMP], position.time_ms);
     }
@@ -123,8 +123,8 @@ void environment_init(struct environment *environment,
     own[TOPIC] = span_entry(names[TOPIC], span_of(task->shard, (size_t)(slash - task->shard)));
     own[SHARD] = entry(names[SHARD], slash + 1);
     own[OFFSET] = number_entry(names[OFFSET], task->offset);
-    struct stream_position position = lines_split_metadata(buf_span(&task->metadata));
-    own[TEXT] = span_entry(names[TEXT], position.cursor);
+    struct offset_metadata position = offset_metadata_decode(buf_span(&task->metadata));
+    own[TEXT] = span_entry(names[TEXT], position.text);
     if (position.time_ms >= 0) {
         own[TIMESTAMP] = number_entry(names[TIMESTAMP], position.time_ms);
     }

@@ -4,7 +4,6 @@
 
 #include "rpc/base/decimal.h"
 #include "rpc/base/minmax.h"
-#include "server/core/state/offsets/offset_metadata.h"
 
 /* [part] is what the buffer holds, unless it continues a line. */
 static void emit_buffered(struct lines *lines,
@@ -62,29 +61,24 @@ static struct span after(struct span line, struct span prefix)
     return span_of(line.data + prefix.len, line.len - prefix.len);
 }
 
-/* Parses "NUMBER [TEXT]". Leaves the results alone if [rest] has another form. */
-static bool parse_number_and_text(struct span rest, int64_t *number, struct span *text)
+/* [text] begins with "ts=" and a number. */
+static size_t count_time_digits(struct span text)
 {
-    int64_t value = decimal_take(&rest);
-    bool is_whole_word = rest.len == 0 || rest.data[0] == ' ';
-    if (value < 0 || !is_whole_word) {
-        return false;
-    }
-    *number = value;
-    *text = after(rest, SPAN_LITERAL(" "));
-    return true;
+    struct span time = after(text, SPAN_LITERAL("ts="));
+    struct span rest = time;
+    decimal_take(&rest);
+    return time.len - rest.len;
 }
 
-struct stream_position lines_split_metadata(struct span metadata)
+/* Parses "[ts=TIME|ts=-] [TEXT]". */
+static struct offset_metadata parse_metadata(struct span text)
 {
-    struct span escaped = after(metadata, SPAN_LITERAL(OFFSET_METADATA_NO_TIME));
-    if (escaped.len > 0) {
-        return (struct stream_position){.time_ms = -1, .cursor = escaped};
+    struct offset_metadata decoded = offset_metadata_decode(text);
+    if (decoded.time_ms < 0 || count_time_digits(text) == LINES_TIME_DIGITS) {
+        return decoded;
     }
-    struct stream_position position = {.time_ms = -1, .cursor = metadata};
-    parse_number_and_text(after(metadata, SPAN_LITERAL("ts=")), &position.time_ms,
-                          &position.cursor);
-    return position;
+    /* The number is the command's own, such as a time in seconds that is part of its cursor. */
+    return (struct offset_metadata){.time_ms = -1, .text = text};
 }
 
 /* ---- Control lines ---- */
@@ -118,6 +112,19 @@ static enum control_word take_word(struct span *rest)
     return CONTROL_UNKNOWN;
 }
 
+/* Parses "NUMBER [TEXT]". */
+static bool parse_offset(struct control_line *control, struct span rest)
+{
+    int64_t offset = decimal_take(&rest);
+    bool is_whole_word = rest.len == 0 || rest.data[0] == ' ';
+    if (offset < 0 || !is_whole_word) {
+        return false;
+    }
+    control->number = offset;
+    control->metadata = parse_metadata(after(rest, SPAN_LITERAL(" ")));
+    return true;
+}
+
 static bool parse_load(struct span argument, double *load)
 {
     char number[32] = "";
@@ -141,12 +148,12 @@ static const char *parse_argument(struct control_line *control, struct span argu
 {
     switch (control->word) {
         case CONTROL_OFFSET:
-            if (!parse_number_and_text(argument, &control->number, &control->metadata)) {
+            if (!parse_offset(control, argument)) {
                 return "the offset is not an integer from 0 to 2^63 - 1";
             }
             return NULL;
         case CONTROL_CURSOR:
-            control->metadata = argument;
+            control->metadata = parse_metadata(argument);
             return NULL;
         case CONTROL_LOAD:
             if (!parse_load(argument, &control->load)) {
@@ -177,7 +184,8 @@ struct control_line lines_parse_control(struct span line, struct span prefix)
     if (rest.data[0] == ' ') {
         rest = span_of(rest.data + 1, rest.len - 1);
     }
-    struct control_line control = {.word = take_word(&rest), .metadata = SPAN_EMPTY};
+    struct control_line control = {.word = take_word(&rest),
+                                   .metadata = {.time_ms = -1, .text = SPAN_EMPTY}};
     if (control.word == CONTROL_UNKNOWN) {
         control.error = "unknown word; use offset, cursor, finish, alive, load, lag or time_lag_ms";
     } else if (rest.len > 0 && rest.data[0] != ' ') {

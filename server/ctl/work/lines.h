@@ -3,6 +3,7 @@
  *     PREFIX offset 4711
  *     PREFIX offset 4711 any text: stored with the offset
  *     PREFIX cursor 49590338271490256608559692538361571095921575989136588898
+ *     PREFIX cursor ts=1700000000000 a cursor with the time of its record
  *     PREFIX finish
  *     PREFIX alive
  *     PREFIX load 2.5
@@ -18,12 +19,17 @@
 
 #include "rpc/base/buf.h"
 #include "rpc/base/span.h"
+#include "server/core/state/offsets/offset_metadata.h"
 
 /* A longer line is cut into pieces of this length. */
 enum { LINES_BYTES_MAX = 256 * 1024 };
 
 /* A longer control line is malformed. A cursor has the cluster's limit instead. */
 enum { LINES_REPORT_BYTES_MAX = 8192 };
+
+/* The first word of a text, "ts=NUMBER", is a time only if the number has this many digits, as
+ * milliseconds have from 2001 to 2286. */
+enum { LINES_TIME_DIGITS = 13 };
 
 /* A higher load counts as this one. */
 enum { LINES_LOAD_MAX = 1000000000 };
@@ -62,20 +68,13 @@ enum control_word {
 
 struct control_line {
     enum control_word word;
-    const char *error;    /* what is wrong with the line, or NULL. The rest is then unset */
-    int64_t number;       /* an offset, a lag or a time lag */
-    double load;          /* at most LINES_LOAD_MAX */
-    struct span metadata; /* of an offset or a cursor; borrows from the line, and may be empty */
+    const char *error; /* what is wrong with the line, or NULL. The rest is then unset */
+    int64_t number;    /* an offset, a lag or a time lag */
+    double load;       /* at most LINES_LOAD_MAX */
+    /* Of an offset or a cursor. The text borrows from the line, and may be empty. */
+    struct offset_metadata metadata;
 };
 
 struct control_line lines_parse_control(struct span line, struct span prefix);
-
-/* The parts of an offset's metadata, which has the form "[ts=TIME] [CURSOR]". */
-struct stream_position {
-    int64_t time_ms;    /* Unix time; -1: none */
-    struct span cursor; /* borrows from the metadata; empty: none */
-};
-
-struct stream_position lines_split_metadata(struct span metadata);
 
 #endif

@@ -111,20 +111,22 @@ static const char *check_text(const struct work_task *task, struct span metadata
     return NULL;
 }
 
-/* Returns why the line's position cannot be saved, or NULL. */
-static const char *check_position(const struct work_task *task, struct control_line control)
+/* Returns why the line's position, which is stored with [metadata], cannot be saved; or NULL. */
+static const char *check_position(const struct work_task *task,
+                                  struct control_line control,
+                                  struct span metadata)
 {
     if (control.error != NULL) {
         return control.error;
     }
     bool is_cursor = control.word == CONTROL_CURSOR;
-    if (is_cursor && lines_split_metadata(control.metadata).cursor.len == 0) {
+    if (is_cursor && control.metadata.text.len == 0) {
         return "the cursor is empty";
     }
     if (is_cursor && task->offset == INT64_MAX) {
         return "the offset cannot be raised any further";
     }
-    return check_text(task, control.metadata);
+    return check_text(task, metadata);
 }
 
 static void log_ignored(const struct work_task *task, struct span line, const char *reason)
@@ -158,19 +160,21 @@ static bool store_position(struct work_task *task, struct span line, struct cont
         return false;
     }
 
-    const char *error = check_position(task, control);
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct span metadata =
+        offset_metadata_encode(&arena, control.metadata.time_ms, control.metadata.text);
+    const char *error = check_position(task, control, metadata);
     if (error != NULL) {
         reject_position(task, control.word, error);
-        return false;
-    }
-
-    if (control.word == CONTROL_CURSOR) {
+    } else if (control.word == CONTROL_CURSOR) {
         /* The higher offset keeps a delayed heartbeat from restoring an older cursor. */
-        task_report(task, task->offset + 1, control.metadata);
+        task_report(task, task->offset + 1, metadata);
     } else {
-        task_report(task, control.number, control.metadata);
+        task_report(task, control.number, metadata);
     }
-    return true;
+    arena_close(&arena);
+    return error == NULL;
 }
 
 static void store_finish(struct work_task *task)

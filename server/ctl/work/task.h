@@ -47,8 +47,8 @@ struct work_task {
     bool is_left_out;  /* the last heartbeat had no room for it */
     uint64_t releases; /* how many heartbeats have released the shard */
 
-    int64_t offset; /* the highest that was received or reported */
-    struct buf metadata;
+    int64_t offset;      /* the highest that was received or reported */
+    struct buf metadata; /* as the cluster stores it: offset_metadata.h */
     bool is_at_end;      /* the command has finished the shard */
     double load;         /* negative: none was reported */
     int64_t lag;         /* likewise */

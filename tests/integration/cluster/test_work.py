@@ -18,7 +18,7 @@ SHARDS, COPIES = 12, 3
 COMMITTED_S = 1.0 * timing.TIMEOUT_FACTOR
 
 SINGLE = """#!/bin/sh
-[ $NAME = w1 ] && text='ts=5 more' || text=$(printf %05000d 0)
+[ $NAME = w1 ] && text='ts=1700000000005 more' || text=$(printf %05000d 0)
 trap 'echo $ROSTER_CONTROL offset $((ROSTER_OFFSET + 7)) $text; exit' TERM
 echo $ROSTER_OWNER_EPOCH $NAME $ROSTER_SHARD $ROSTER_OFFSET $ROSTER_TIMESTAMP_MS $ROSTER_TEXT \\
     >>$J/journal
@@ -217,5 +217,6 @@ class Work(Copies, base.ClusterTest):
                 self.assertEqual(owner.wait(), 0, self.logs())
             self.wait(lambda: name in self.text(), 10, "no takeover")
         terms, runs = zip(*(line.split(" ", 1) for line in self.text().splitlines()))
-        self.assertEqual(runs, ("w1 leader 0", "w2 leader 7 5 more", "w3 leader 7 5 more"))
+        resumed = "leader 7 1700000000005 more"
+        self.assertEqual(runs, ("w1 leader 0", f"w2 {resumed}", f"w3 {resumed}"))
         self.assertEqual(list(terms), sorted(set(terms), key=int))

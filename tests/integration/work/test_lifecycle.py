@@ -35,7 +35,8 @@ class Lifecycle(fixtures.WorkTest):
         self.coordinator.texts["jobs/3"] = "half of it"
         self.coordinator.assign({"jobs/3": 17})
         worker = self.work(
-            ENV + "echo hello; echo oops >&2; echo $ROSTER_CONTROL offset 41 ts=5 and more; "
+            ENV + "echo hello; echo oops >&2; "
+            "echo $ROSTER_CONTROL offset 41 ts=1700000000005 and more; "
             "echo offset x; echo $ROSTER_CONTROL >$T/prefix; "
             'echo " $ROSTER_CONTROL offset 9"; printf "$ROSTER_CONTROL offset 9999"; '
             "echo >$T/printed; sleep 60"
@@ -57,7 +58,7 @@ class Lifecycle(fixtures.WorkTest):
             ],
         )
         self.assertEqual(self.coordinator.texts["jobs/3"], "and more")
-        self.assertEqual(self.coordinator.times["jobs/3"], 5)
+        self.assertEqual(self.coordinator.times["jobs/3"], 1700000000005)
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
         self.assertEqual(self.coordinator.offsets["jobs/3"], 41, "half of a line was taken for all")

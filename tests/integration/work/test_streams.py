@@ -184,7 +184,7 @@ class Streams(fixtures.WorkTest):
         self.coordinator.times[SHARD] = 5
         worker = self.work(
             "echo ${ROSTER_CURSOR-none}/${ROSTER_START_TIMESTAMP_MS-none} >$T/$ROSTER_OFFSET; "
-            "echo $ROSTER_CONTROL cursor ts=9 page 2"
+            "echo $ROSTER_CONTROL cursor ts=1700000000009 page 2"
         )
         self.assertEqual(worker.wait_trace("0"), "none/5")
         self.assertEqual(worker.wait_trace("1"), "page 2/none")
@@ -192,10 +192,10 @@ class Streams(fixtures.WorkTest):
     def test_the_text_and_the_timestamp_have_a_variable_each(self):
         worker = self.work(
             "echo $ROSTER_TEXT/${ROSTER_TIMESTAMP_MS-none} >$T/$ROSTER_OFFSET; "
-            "echo $ROSTER_CONTROL offset 1 ts=9 page 2"
+            "echo $ROSTER_CONTROL offset 1 ts=1700000000009 page 2"
         )
         self.assertEqual(worker.wait_trace("0"), "/none")
-        self.assertEqual(worker.wait_trace("1"), "page 2/9")
+        self.assertEqual(worker.wait_trace("1"), "page 2/1700000000009")
 
     def test_a_cursor_may_look_like_a_time(self):
         self.coordinator.texts[SHARD] = "ts=5 a"
@@ -205,11 +205,24 @@ class Streams(fixtures.WorkTest):
         self.assertEqual(worker.wait_trace("0"), "ts=5 a")
         self.wait(lambda: self.coordinator.texts[SHARD] == "ts=6", "the cursor is not saved")
 
+    def test_a_cursor_with_a_time_in_seconds_returns_unchanged(self):
+        cursor = "ts=1700000000 id=5"
+        note = "echo $ROSTER_CURSOR/${ROSTER_TIMESTAMP_MS-none} >$T/$ROSTER_OFFSET; "
+        first = self.work(
+            f"{note} [ $ROSTER_OFFSET = 0 ] || exec sleep 600; echo $ROSTER_CONTROL cursor {cursor}"
+        )
+        self.assertEqual(first.wait_trace("1"), f"{cursor}/none")
+        first.signal(signal.SIGTERM)
+        self.assertEqual(first.wait(), 0)
+        second = self.work(note + FOREVER, name="second")
+        self.assertEqual(second.wait_trace("1"), f"{cursor}/none")
+
     def test_an_invalid_cursor_fails_the_run_and_keeps_the_last_valid_one(self):
         longest = "x" * MAX_TEXT_BYTES
         cases = [
             ("", "empty"),
-            ("ts=5", "empty"),
+            ("ts=1700000000005", "empty"),
+            ("ts=5 " + longest[9:], "longer"),  # It is stored after "ts=- ".
             (longest + "x", "longer"),
             (r"\377", "UTF-8"),
             (r"a\000b", "zero byte"),

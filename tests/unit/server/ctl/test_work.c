@@ -348,10 +348,35 @@ Test(lines, valid_control_lines)
         cr_assert_eq(control.word, cases[i].word, "%s", cases[i].line);
         cr_assert_null(control.error, "%s", cases[i].line);
         cr_assert_eq(control.number, cases[i].number, "%s", cases[i].line);
-        cr_assert(span_equal(control.metadata, span_from_cstr(cases[i].metadata)));
+        cr_assert(span_equal(control.metadata.text, span_from_cstr(cases[i].metadata)));
     }
     cr_assert_eq(control_of("PREFIX load 2.5").load, 2.5);
     cr_assert_eq(control_of("PREFIX load 1000000001").load, (double)LINES_LOAD_MAX);
+}
+
+Test(lines, a_time_has_exactly_lines_time_digits)
+{
+    const struct {
+        const char *line;
+        int64_t time_ms;
+        const char *text;
+    } cases[] = {
+        {"PREFIX cursor ts=1700000000000 id=5", 1700000000000, "id=5"},
+        {"PREFIX offset 7 ts=1700000000000", 1700000000000, ""},
+        {"PREFIX offset 7 ts=0000000000005 a", 5, "a"},
+        {"PREFIX cursor ts=1700000000 id=5", -1, "ts=1700000000 id=5"},
+        {"PREFIX offset 7 ts=1700000000", -1, "ts=1700000000"},
+        {"PREFIX cursor ts=170000000000 id=5", -1, "ts=170000000000 id=5"},
+        {"PREFIX cursor ts=17000000000000 id=5", -1, "ts=17000000000000 id=5"},
+        {"PREFIX cursor ts=1700000000000,id=5", -1, "ts=1700000000000,id=5"},
+        {"PREFIX cursor ts=- ts=1700000000000 id=5", -1, "ts=1700000000000 id=5"},
+        {"PREFIX cursor ts=1700000000000 ts=5 a", 1700000000000, "ts=5 a"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct offset_metadata metadata = control_of(cases[i].line).metadata;
+        cr_assert_eq(metadata.time_ms, cases[i].time_ms, "%s", cases[i].line);
+        cr_assert(span_equal(metadata.text, span_from_cstr(cases[i].text)), "%s", cases[i].line);
+    }
 }
 
 Test(lines, malformed_control_lines)
