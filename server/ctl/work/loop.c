@@ -177,8 +177,10 @@ static int64_t tick_runs(struct worker *worker, int64_t now_ms)
     if (worker->runs_deadline_ms == 0) {
         return INT64_MAX;
     }
-    if (now_ms < worker->runs_deadline_ms) {
-        return worker->runs_deadline_ms;
+    /* No run outlasts the lease, but one that has yet to start would wait for the next lease. */
+    int64_t deadline_ms = min(worker->runs_deadline_ms, worker->lease.kill_at_ms);
+    if (worker_awaits_runs(worker) && now_ms < deadline_ms) {
+        return deadline_ms;
     }
     worker_stop_runs(worker);
     return INT64_MAX;

@@ -142,6 +142,7 @@ static const char *parse_option(struct options *options, int option)
             options->start_from = optarg;
             return is("earliest") || is("latest") ? NULL : "must be earliest or latest";
         case OPTIONS_KEY_STOP_TIMEOUT:
+            options->has_stop_timeout = true;
             return duration_parse(optarg, 0, DAY_MS, &options->stop_timeout_ms);
         case OPTIONS_KEY_KILL_MODE:
             return parse_kill_mode(options);

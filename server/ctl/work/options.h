@@ -41,6 +41,7 @@ struct options {
     const char *prepare;        /* a shell command */
     int64_t prepare_timeout_ms; /* 0 without --prepare */
     int64_t stop_timeout_ms;
+    bool has_stop_timeout; /* it is not the default */
     int64_t restart_backoff_max_ms;
     int64_t commit_interval_ms;
     int64_t session_timeout_ms;

@@ -42,15 +42,21 @@ void worker_shutdown(struct worker *worker, int status, const char *reason)
         task->is_revoked |= worker->options.restart_timeout_ms == 0;
     }
 
-    int64_t stop_timeout_ms = worker->options.stop_timeout_ms;
-    int64_t stop_at_ms = clock_boottime_ms();
-    if (worker_awaits_runs(worker)) {
-        log_event(LOG_LEVEL_INFO, "awaiting_runs group=%s timeout_ms=%lld", worker->options.group,
-                  (long long)stop_timeout_ms);
-        stop_at_ms += stop_timeout_ms;
-        worker->runs_deadline_ms = stop_at_ms;
+    if (!worker_awaits_runs(worker)) {
+        worker_stop_runs(worker);
+        return;
     }
-    worker->stop_deadline_ms = stop_at_ms + stop_timeout_ms + WORKER_RELEASE_MS;
+
+    const struct options *options = &worker->options;
+    int64_t timeout_ms = options->run_timeout_ms; /* each run enforces that by itself */
+    worker->runs_deadline_ms = INT64_MAX;
+    worker->stop_deadline_ms = INT64_MAX;
+    if (options->has_stop_timeout) {
+        timeout_ms = options->stop_timeout_ms;
+        worker->runs_deadline_ms = clock_boottime_ms() + timeout_ms;
+    }
+    log_event(LOG_LEVEL_INFO, "awaiting_runs group=%s timeout_ms=%lld", options->group,
+              (long long)timeout_ms);
 }
 
 bool worker_awaits_runs(const struct worker *worker)
@@ -66,6 +72,8 @@ bool worker_awaits_runs(const struct worker *worker)
 void worker_stop_runs(struct worker *worker)
 {
     worker->runs_deadline_ms = 0;
+    worker->stop_deadline_ms =
+        clock_boottime_ms() + worker->options.stop_timeout_ms + WORKER_RELEASE_MS;
     for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         task->may_finish = false;
     }

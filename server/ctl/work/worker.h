@@ -64,14 +64,14 @@ void worker_renew(struct worker *worker, int64_t sent_ms, int64_t valid_ms);
  * down. */
 void worker_drain(struct worker *worker, const char *reason);
 
-/* Begins a graceful shutdown that ends with the exit status [status]. Cron runs may go on for
- * --stop-timeout first, since nobody might repeat them. */
+/* Begins a graceful shutdown that ends with the exit status [status]. It first waits for the cron
+ * runs in progress, since nobody might repeat them. */
 void worker_shutdown(struct worker *worker, int status, const char *reason);
 
 /* Whether the shutdown is waiting for a cron run that has not been told to stop. */
 bool worker_awaits_runs(const struct worker *worker);
 
-/* Ends that wait. */
+/* Ends that wait. The time limit for the rest of the shutdown begins here. */
 void worker_stop_runs(struct worker *worker);
 
 /* Exit statuses, beside 0. They are those of all rosterctl commands. */

@@ -212,7 +212,7 @@ class Cron(fixtures.WorkTest):
 
     def check_run_finishes(self, *options):
         worker = self.shut_down_during_run(
-            NOTE + "until [ -e $T/go ]; do sleep 0.05; done; exit 3", "--stop-timeout=5m", *options
+            NOTE + "until [ -e $T/go ]; do sleep 0.05; done; exit 3", *options
         )
         beats = len(self.coordinator.of("heartbeat"))
         self.coordinator.assign({})
@@ -223,7 +223,18 @@ class Cron(fixtures.WorkTest):
         self.assertIn(f"{date(PAST[-2])} status=3", self.coordinator.texts["jobs/0"])
 
     def test_a_shutdown_lets_the_run_finish_and_begins_no_other(self):
-        self.check_run_finishes()
+        self.check_run_finishes("--stop-timeout=5m")
+
+    def test_by_default_a_run_outlasts_all_limits_of_the_shutdown(self):
+        """Those are STOP_TIMEOUT_MS for a command, and WORKER_RELEASE_MS more for the worker."""
+        worker = self.shut_down_during_run(NOTE + "sleep 27; exit 3")
+        self.assertEqual(worker.wait(60), 0)
+        self.assertIn(f"{date(PAST[-2])} status=3", self.coordinator.texts["jobs/0"])
+
+    def test_the_run_timeout_ends_the_wait(self):
+        worker = self.shut_down_during_run(NOTE + "exec sleep 600", "--run-timeout=3s")
+        self.assertEqual(worker.wait(), 0)
+        self.assertIn("status=timeout", self.coordinator.texts["jobs/0"])
 
     def test_a_shutdown_that_reserves_the_shards_lets_the_run_finish(self):
         self.check_run_finishes("--name=one", "--restart-timeout=1m")
@@ -247,6 +258,24 @@ class Cron(fixtures.WorkTest):
         signal_until(lambda: worker.process.poll() is not None)
         self.assertEqual(worker.wait(), 4)
 
+    def test_a_second_signal_ends_the_default_wait(self):
+        worker = self.shut_down_during_run(NOTE + "exec sleep 600")
+        self.wait(
+            lambda: "stopped shard=" in worker.log() or worker.signal(signal.SIGTERM), "no effect"
+        )
+        self.assertIn("stopped shard=jobs/0 signal=15", worker.log())
+
+    def test_a_shutdown_in_an_outage_does_not_wait_for_a_run_that_cannot_start(self):
+        self.coordinator.valid_ms = 5000
+        self.coordinator.rejection = "the state is full"
+        worker = self.job(PAST[-2] * 1000 + OVER)
+        worker.wait_log("offset_rejected")
+        self.coordinator.deny = 503
+        self.wait(lambda: self.coordinator.of("denied"), "no heartbeat")
+        worker.signal(signal.SIGTERM)
+        worker.wait_log("awaiting_runs")
+        self.assertEqual(worker.wait(60), 4)
+
     def test_a_run_that_the_supervisor_signals_too_is_interrupted(self):
         worker = self.shut_down_during_run(
             "trap 'exit 1' TERM; echo $$ >$T/pid; " + NOTE + "while :; do sleep 0.05; done",
@@ -259,7 +288,7 @@ class Cron(fixtures.WorkTest):
         self.assertEqual(self.coordinator.offsets["jobs/0"], PAST[-2] * 1000 + BEGUN)
 
     def test_a_shutdown_does_not_wait_for_a_run_that_has_lost_its_shard(self):
-        worker = self.shut_down_during_run(NOTE + "exec sleep 600", "--stop-timeout=5m")
+        worker = self.shut_down_during_run(NOTE + "exec sleep 600")
         with self.coordinator.lock:
             self.coordinator.held.clear()
             self.coordinator.assign({})
