@@ -9,6 +9,9 @@ RULES = {
     "with its owner epoch. A response without `shards` changes nothing.",
     "save": "Send an offset until a heartbeat with it gets 200. The last offset goes "
     "before the release or with it.",
+    "rewrite": "After a save has changed the text or the time at the same offset, repeat that "
+    "position in every heartbeat, up to the one that releases the shard, or the last before the "
+    "DELETE.",
     "release": "Name in `released` all that `release` names and that does not run, also if it "
     "never ran. Never name what still runs.",
     "finish": "At a shard's end, stop, and name it in `finished` until a heartbeat gets 200, not "

@@ -32,7 +32,8 @@ func (m *member) forgetStoppedShards() {
 		}
 		// The work may have ended while this heartbeat was in flight.
 		hasUnsentFinish := s.isFinished && s.finishSeq != m.sentSeq
-		if !s.isUnacked() && !hasUnsentFinish {
+		hasMoreToSend := s.isUnacked() || s.isRewritten || hasUnsentFinish
+		if !hasMoreToSend {
 			delete(m.shards, id)
 			revoked = append(revoked, id)
 		}

@@ -13,6 +13,28 @@ const maxOffsetsBytes = 512 << 10 // per heartbeat: half of the limit for a requ
 
 func (s *ownedShard) isUnacked() bool { return s.savedSeq > s.ackedSeq }
 
+// enqueue has heartbeats carry the saved position until one gets a response.
+func (s *ownedShard) enqueue() {
+	if !s.isUnacked() {
+		s.queuedSeq = s.member.sentSeq + 1
+	}
+	s.savedSeq = s.member.sentSeq + 1
+}
+
+// enqueueLastRepeats makes the release or the leave wait for one more repeat of a rewritten text.
+func (m *member) enqueueLastRepeats() {
+	isAboutToLeave := m.isLeaving() && !m.isBusy()
+	for _, s := range m.shards {
+		if !s.isRewritten || s.isBusy() {
+			continue
+		}
+		if isAboutToLeave || !m.isInAssignment(s) {
+			s.isRewritten = false
+			s.enqueue()
+		}
+	}
+}
+
 // reject makes Flush fail for what was saved before the heartbeat seq.
 func (s *ownedShard) reject(seq int, reason error) {
 	s.rejectedSeq = seq
@@ -20,24 +42,29 @@ func (s *ownedShard) reject(seq int, reason error) {
 }
 
 // nextOffsets returns the oldest unacknowledged offsets that fit into the heartbeat m.sentSeq.
+// Repeats of rewritten texts take turns in the room that is left.
 func (m *member) nextOffsets() (batch map[string]shardOffset, hasMore bool) {
-	var queue []*ownedShard
+	var queue, repeats []*ownedShard
 	for _, s := range m.shards {
 		if s.isUnacked() {
 			queue = append(queue, s)
+		} else if s.isRewritten {
+			repeats = append(repeats, s)
 		}
 	}
-	slices.SortFunc(queue, func(a, b *ownedShard) int { return a.queuedSeq - b.queuedSeq })
+	oldestFirst := func(a, b *ownedShard) int { return a.queuedSeq - b.queuedSeq }
+	slices.SortFunc(queue, oldestFirst)
+	slices.SortFunc(repeats, oldestFirst)
 
 	batch = map[string]shardOffset{}
 	size := 0
-	for _, s := range queue {
+	for _, s := range slices.Concat(queue, repeats) {
 		offset := encodeOffset(s.ownerEpoch, s.saved)
 		// Escaping can make a text six times as long, so its length is no estimate.
 		encoded, _ := json.Marshal(map[string]shardOffset{s.id: offset})
 		size += len(encoded)
 		if size > maxOffsetsBytes && len(batch) > 0 {
-			return batch, true
+			return batch, s.isUnacked()
 		}
 		batch[s.id] = offset
 		s.sentSeq = m.sentSeq
@@ -87,6 +114,9 @@ func (m *member) recordRejections() {
 
 func (m *member) rejectOffset(s *ownedShard, reason string) {
 	m.log.Warn("an offset was rejected", "shard", s.id, "reason", reason)
+	if !s.isUnacked() {
+		s.isRewritten = false // A repeat would be rejected too.
+	}
 	kind := ErrShardLost
 	if m.covers(s) {
 		kind = ErrOffsetRejected

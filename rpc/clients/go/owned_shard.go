@@ -29,6 +29,9 @@ type ownedShard struct {
 	rejectedSeq int   // the last whose offset is not confirmed
 	rejection   error // the reason for that
 
+	// The saved offset has had another text or time, which a delayed heartbeat may restore.
+	isRewritten bool
+
 	isFinished bool
 	finishSeq  int // the last heartbeat that has carried a finish
 	failures   failures
@@ -94,11 +97,13 @@ func (s *ownedShard) save(next Position) error {
 		return fmt.Errorf("%w for %s: %w", ErrInvalidPosition, s.id, err)
 	}
 
-	if !s.isUnacked() {
-		s.queuedSeq = m.sentSeq + 1
+	if next.Offset != s.saved.Offset {
+		s.isRewritten = false
+	} else if next.Text != s.saved.Text || !next.Timestamp.Equal(s.saved.Timestamp) {
+		s.isRewritten = true
 	}
 	s.saved = next
-	s.savedSeq = m.sentSeq + 1
+	s.enqueue()
 	if m.shards[s.id] != s {
 		s.reject(s.savedSeq, ErrShardLost) // Already released, so this is never sent.
 	}

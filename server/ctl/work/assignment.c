@@ -141,6 +141,10 @@ static size_t report(struct work_task *task, json_t *heartbeat)
         bytes += put(heartbeat, "offsets", task, offset);
         /* If it were repeated, one stray offset would look like saves that keep being rejected. */
         task->lower_offset = -1;
+    } else if (task->is_rewritten) {
+        /* The leader writes it only if a delayed heartbeat has restored an older text. */
+        json_t *offset = offset_to_json(task);
+        bytes += put(heartbeat, "offsets", task, offset);
     }
     if (is_to_finish(task)) {
         bytes += put(heartbeat, "finished", task, json_integer(task->owner_epoch));
@@ -241,6 +245,7 @@ static void drop_offset(struct work_task *task, const char *reason)
     task->reported = 0;
     task->sent = 0;
     task->saved = 0;
+    task->is_rewritten = false;
     task->worker->has_lost_offset |= task->worker->is_stopping;
 }
 

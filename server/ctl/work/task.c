@@ -148,6 +148,16 @@ static void reject_position(struct work_task *task, enum control_word word, cons
     task_stop(task, clock_boottime_ms());
 }
 
+/* The leader cannot tell which of two texts at one offset is newer: R25 (unordered heartbeats). */
+static void note_rewrite(struct work_task *task, int64_t offset, struct span metadata)
+{
+    if (offset > task->offset) {
+        task->is_rewritten = false;
+    } else if (offset == task->offset && !span_equal(metadata, buf_span(&task->metadata))) {
+        task->is_rewritten = true;
+    }
+}
+
 /* Applies an offset or a cursor. Returns false if the line is to be forwarded as output. */
 static bool store_position(struct work_task *task, struct span line, struct control_line control)
 {
@@ -167,11 +177,11 @@ static bool store_position(struct work_task *task, struct span line, struct cont
     const char *error = check_position(task, control, metadata);
     if (error != NULL) {
         reject_position(task, control.word, error);
-    } else if (control.word == CONTROL_CURSOR) {
-        /* The higher offset keeps a delayed heartbeat from restoring an older cursor. */
-        task_report(task, task->offset + 1, metadata);
     } else {
-        task_report(task, control.number, metadata);
+        /* The higher offset keeps a delayed heartbeat from restoring an older cursor. */
+        int64_t offset = control.word == CONTROL_CURSOR ? task->offset + 1 : control.number;
+        note_rewrite(task, offset, metadata);
+        task_report(task, offset, metadata);
     }
     arena_close(&arena);
     return error == NULL;
@@ -622,8 +632,18 @@ bool task_is_over(const struct work_task *task)
     return task->state == TASK_IDLE && !is_wanted(task);
 }
 
+/* The worker leaves once all is saved, so no release may follow that would repeat the text. */
+static void repeat_before_leaving(struct work_task *task)
+{
+    if (task->worker->is_stopping && task->is_rewritten && !task->has_final_repeat) {
+        task->has_final_repeat = true;
+        task->reported++;
+    }
+}
+
 static int64_t tick_idle(struct work_task *task, int64_t now_ms)
 {
+    repeat_before_leaving(task);
     if (!is_wanted(task) || !lease_is_valid(&task->lease, now_ms)) {
         return INT64_MAX;
     }

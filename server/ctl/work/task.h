@@ -49,10 +49,12 @@ struct work_task {
 
     int64_t offset;      /* the highest that was received or reported */
     struct buf metadata; /* as the cluster stores it: offset_metadata.h */
-    bool is_at_end;      /* the command has finished the shard */
-    double load;         /* negative: none was reported */
-    int64_t lag;         /* likewise */
-    int64_t time_lag_ms; /* likewise */
+    bool is_rewritten; /* [offset] has had other metadata, which a delayed heartbeat may restore */
+    bool has_final_repeat; /* the shutdown has reported that position once more */
+    bool is_at_end;        /* the command has finished the shard */
+    double load;           /* negative: none was reported */
+    int64_t lag;           /* likewise */
+    int64_t time_lag_ms;   /* likewise */
     /* Sequence numbers of offset reports: the latest, the last sent and the last committed. */
     uint64_t reported;
     uint64_t sent;

@@ -171,7 +171,7 @@ class Member extends EventEmitter {
     while (!this.#isDone() && !this.#hasLeaveTimedOut) {
       this.#transport.resolveAllIfDue();
       const mayLackTopic = this.events.firstSyncs.size > 0; // The first sync creates it.
-      const { status, body } = await this.#heartbeat(this.pending.batch());
+      const { status, body } = await this.#heartbeat(this.#nextBatch());
       if (status === 200 || status === 503) {
         continue;
       }
@@ -281,7 +281,7 @@ class Member extends EventEmitter {
   async #commitFinalOffsets() {
     let deadline = now() + RETRY_MS;
     while (!this.#isDone() && now() < deadline) {
-      const batch = this.pending.batch();
+      const batch = this.#nextBatch();
       const { status } = await this.#heartbeat(batch);
       if (status === 410) {
         this.pending.remove(batch); // A removed member can still commit, but gets no confirmation.
@@ -301,6 +301,19 @@ class Member extends EventEmitter {
     if (ids.length > 0) {
       this.events.warn(shardFields(ids), `could not commit the last offsets of ${summarize(ids)}`);
     }
+  }
+
+  // The release or the leave waits for one more repeat of a rewritten text.
+  #nextBatch() {
+    const isAboutToLeave = this.isLeaving && this.deadlines.isEmpty();
+    for (const shard of this.pending.rewritten) {
+      const isListed = this.latest.shards[shard.id]?.owner_epoch === shard.ownerEpoch;
+      if (!shard.isRunning() && (isAboutToLeave || !isListed)) {
+        this.pending.rewritten.delete(shard);
+        this.pending.add(shard);
+      }
+    }
+    return this.pending.batch();
   }
 
   async #heartbeat(batch) {
@@ -404,9 +417,10 @@ class Member extends EventEmitter {
       }
       // The work may have ended while this heartbeat was in flight.
       const hasUnsentFinish = shard.isFinished && !(shard.id in sentFinishes);
+      const hasOffsetToSend = this.pending.has(shard) || this.pending.rewritten.has(shard);
       if (shard.isRunning()) {
         shard.stop();
-      } else if (!this.pending.has(shard) && !hasUnsentFinish) {
+      } else if (!hasOffsetToSend && !hasUnsentFinish) {
         revoked.push(shard.id);
       }
     }

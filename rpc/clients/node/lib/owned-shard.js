@@ -73,13 +73,24 @@ class OwnedShard {
       member.events.hasSucceeded = true;
       this.failures.saved(offset);
     }
+    const previous = this.saved;
     this.saved = next;
     this.savedSeq++;
     if (member.shards.get(this.id) === this) {
       member.pending.add(this);
+      this.#noteRewrite(previous, next);
     } else {
       const error = new ShardLostError(`${this.id} has been released`);
       this.#rejection = { seq: this.savedSeq, error };
+    }
+  }
+
+  #noteRewrite(previous, next) {
+    const { rewritten } = this.#member.pending;
+    if (next.offset !== previous.offset) {
+      rewritten.delete(this);
+    } else if (next.text !== previous.text || next.timestampMs !== previous.timestampMs) {
+      rewritten.add(this);
     }
   }
 
@@ -149,6 +160,9 @@ class OwnedShard {
       events.warn({ shard: this.id }, message);
       const Rejection = this.isCovered() ? OffsetRejectedError : ShardLostError;
       this.#rejection = { seq, error: new Rejection(message) };
+      if (seq === this.savedSeq) {
+        this.#member.pending.rewritten.delete(this); // A repeat would be rejected too.
+      }
     }
     if (hasFinish) {
       this.#rejectFinish(rejection);

@@ -145,6 +145,16 @@ async function readStream(shard) {
   }
 }
 
+async function noteText(shard) {
+  if (shard.offset === 0) {
+    await step(shard);
+  }
+  const text = readFileSync(`${process.env.SCENARIO}/text`, 'utf8');
+  if (text !== shard.text) {
+    shard.save(shard.offset, { text });
+  }
+}
+
 function listStream() {
   return readFileSync(`${process.env.SCENARIO}/listing`, 'utf8')
     .split('\n')
@@ -197,6 +207,7 @@ const options = {
   careless: { work: finishAfterStop },
   early: { work: finishBeforeStop },
   flaky: { work: failOnRequest },
+  noting: { work: noteText },
   stream: { work: readStream },
   listing: { work: readStream, syncShards: [{ topic, list: listStream, intervalMs: 100 }] },
 }[mode];

@@ -18,15 +18,15 @@ MAX_OFFSETS_BYTES = 512 * 1024  # of one heartbeat; a node accepts requests of 1
 
 
 def next_batch(shards: Iterable[OwnedShard]) -> tuple[list[OwnedShard], set[str]]:
-    """Returns the shards to commit now, and the ids of those that do not fit."""
-    pending = [shard for shard in shards if shard.is_uncommitted()]
-    # The least recently committed come first, so that each gets its turn.
-    pending.sort(key=lambda shard: shard.acked_seq)
+    """Returns the shards to commit now, and the ids of the uncommitted ones that do not fit."""
+    pending = [shard for shard in shards if shard.is_uncommitted() or shard.is_rewritten]
+    # Repeats get the room that is left. The least recently sent come first, so each gets its turn.
+    pending.sort(key=lambda shard: (not shard.is_uncommitted(), shard.acked_seq))
     size = 0
     for count, shard in enumerate(pending):
         size += len(json.dumps({shard.id: shard.commit_entry()}))
         if count > 0 and size > MAX_OFFSETS_BYTES:
-            return pending[:count], {deferred.id for deferred in pending[count:]}
+            return pending[:count], {rest.id for rest in pending[count:] if rest.is_uncommitted()}
     return pending, set()
 
 

@@ -306,6 +306,16 @@ class Member:
         self.next_ack.set_result(None)
         self.next_ack = Future()
 
+    def queue_last_repeats(self) -> None:
+        """A rewritten text is saved once more, so that the release or the leave waits for it."""
+        is_about_to_leave = self.is_leaving and not self.busy
+        for shard in self.shards.values():
+            if not shard.is_rewritten or shard.is_busy():
+                continue
+            if is_about_to_leave or not self.is_assigned(shard):
+                shard.is_rewritten = False
+                shard.save(shard.position)
+
     def heartbeat(self) -> Response:
         """Sends one heartbeat, and applies its response."""
         responses: queue.SimpleQueue[Response] = queue.SimpleQueue()
@@ -313,6 +323,7 @@ class Member:
             sent_at = now()
             for execution in self.running.values():
                 self.note_recovery(execution)
+            self.queue_last_repeats()
             self.batch, deferred = _heartbeat.next_batch(self.shards.values())
             wait_s, timeout_s = self.plan_wait(sent_at, self.is_urgent or bool(deferred))
             self.is_urgent = bool(deferred)
@@ -477,6 +488,8 @@ class Member:
     def reject_offset(self, shard: OwnedShard, reason: str) -> None:
         queued_log.warning("the offset of %s was rejected: %s", shard.id, reason)
         shard.unconfirmed_seq = self.sent_seq
+        if not shard.is_uncommitted():
+            shard.is_rewritten = False  # A repeat would be rejected too.
         shard.rejection = reason if self.is_covered(shard) else None
 
     def reject_finish(self, shard: OwnedShard, reason: str) -> None:
@@ -506,7 +519,7 @@ class Member:
             shard.revoke()
             # The work may have ended while this heartbeat was in flight.
             has_unsent_finish = shard.is_finished and shard.finish_seq != self.sent_seq
-            has_more_to_send = shard.is_uncommitted() or has_unsent_finish
+            has_more_to_send = shard.is_uncommitted() or shard.is_rewritten or has_unsent_finish
             if not shard.is_busy() and not has_more_to_send:
                 del self.shards[shard.id]
                 done.append(shard.id)

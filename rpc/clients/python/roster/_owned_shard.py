@@ -38,6 +38,8 @@ class OwnedShard:
         self.lag: int | None = None
         self.time_lag_ms: int | None = None
 
+        # Its offset has had another text or time, which a delayed heartbeat may restore.
+        self.is_rewritten = False
         self.saved_seq = 0  # the first that can carry the latest save
         self.acked_seq = 0  # the last that carried an offset, and got a response
         self.finish_seq = 0  # the last that carried a finish
@@ -87,6 +89,8 @@ class OwnedShard:
 
     def save(self, position: Position) -> None:
         member = self.member
+        if position != self.position:
+            self.is_rewritten = position.offset == self.position.offset
         self.position = position
         self.saved_seq = member.sent_seq + 1
         is_released = member.shards.get(self.id) is not self

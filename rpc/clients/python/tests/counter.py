@@ -195,6 +195,15 @@ def read_stream(shard):
         time.sleep(PAUSE_S)
 
 
+def note_text(shard):
+    """Saves a text only when it has changed, so any repeat is the library's."""
+    if shard.offset == 0:
+        step(shard)
+    text = scenario_file("text").read_text()
+    if text != shard.text:
+        shard.save(shard.offset, text)
+
+
 # All other modes use count().
 WORK_BY_MODE = {
     "slow": stop_slowly,
@@ -216,6 +225,7 @@ WORK_BY_MODE = {
     "early": finish_before_stop,
     "stream": read_stream,
     "listing": read_stream,
+    "noting": note_text,
 }
 
 

@@ -211,6 +211,18 @@ func readStream(_ context.Context, shard roster.Shard) error {
 	return nil
 }
 
+func noteText(_ context.Context, shard roster.Shard) error {
+	if shard.Position().Offset == 0 {
+		step(shard)
+	}
+	text, err := os.ReadFile(os.Getenv("SCENARIO") + "/text")
+	must(err)
+	if saved := shard.Position(); string(text) != saved.Text {
+		must(shard.Save(roster.Position{Offset: saved.Offset, Text: string(text)}))
+	}
+	return nil
+}
+
 func listStream(context.Context) ([]roster.ShardSpec, error) {
 	text, err := os.ReadFile(os.Getenv("SCENARIO") + "/listing")
 	var specs []roster.ShardSpec
@@ -286,6 +298,8 @@ func main() {
 		worker.Work = finishAfterStop
 	case "early":
 		worker.Work = finishBeforeStop
+	case "noting":
+		worker.Work = noteText
 	case "stream":
 		worker.Work = readStream
 	case "listing":

@@ -156,6 +156,16 @@ public class Counter {
     }
   }
 
+  static void noteText(Shard shard) throws Exception {
+    if (shard.offset() == 0) {
+      step(shard);
+    }
+    var text = Files.readString(Path.of(System.getenv("SCENARIO"), "text"));
+    if (!text.equals(shard.text())) {
+      shard.save(shard.offset(), text);
+    }
+  }
+
   static List<StreamShard> listStream() throws Exception {
     var listing = new ArrayList<StreamShard>();
     for (var line : Files.readAllLines(Path.of(System.getenv("SCENARIO"), "listing"))) {
@@ -271,6 +281,7 @@ public class Counter {
       case "careless" -> builder.work(Counter::finishAfterStop);
       case "early" -> builder.work(Counter::finishBeforeStop);
       case "flaky" -> builder.work(Counter::failOnRequest);
+      case "noting" -> builder.work(Counter::noteText);
       case "stream" -> builder.work(Counter::readStream);
       case "listing" ->
           builder

@@ -451,6 +451,7 @@ final class Member {
   }
 
   private synchronized Heartbeat nextHeartbeat(long nowMs) {
+    queueLastRepeats();
     sentSeq++;
     var heartbeat = membershipFields(nowMs);
     var report = new ShardReport(shards, sentSeq);
@@ -475,6 +476,18 @@ final class Member {
     isUrgent = report.hasDeferredOffsets();
     var purpose = resyncs(nowMs) ? Purpose.JOIN_OR_CHANGE : Purpose.RENEW;
     return new Heartbeat(heartbeat, purpose, timeoutMs, response);
+  }
+
+  private void queueLastRepeats() {
+    boolean isAboutToLeave = isLeaving && deadlines.isEmpty();
+    for (var shard : shards.values()) {
+      if (!shard.isRewritten() || shard.isBusy()) {
+        continue;
+      }
+      if (isAboutToLeave || !isListed(shard, assignment)) {
+        shard.queueLastRepeat();
+      }
+    }
   }
 
   /**
@@ -610,7 +623,7 @@ final class Member {
       shard.drop();
       // The work may have ended while this heartbeat was in flight.
       boolean hasUnsentFinish = shard.isFinished && shard.finishSeq != sentSeq;
-      boolean hasMoreToSend = shard.hasPendingOffset() || hasUnsentFinish;
+      boolean hasMoreToSend = shard.hasPendingOffset() || shard.isRewritten() || hasUnsentFinish;
       if (!shard.isBusy() && !hasMoreToSend) {
         revoked.add(shard.id);
       }

@@ -4,6 +4,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -34,6 +35,9 @@ final class OwnedShard {
 
   /** The position, as an entry of a heartbeat's "offsets". It is replaced, but never modified. */
   private volatile Map<String, Object> saved;
+
+  /** The saved offset has had another text or time, which a delayed heartbeat may restore. */
+  private boolean isRewritten;
 
   private long savedSeq; // the first heartbeat that can carry the saved offset
   private long sentSeq; // the last one that has carried an offset
@@ -142,6 +146,16 @@ final class OwnedShard {
     return savedSeq > ackedSeq;
   }
 
+  boolean isRewritten() {
+    return isRewritten;
+  }
+
+  /** Makes the release or the leave wait for one more repeat of a rewritten text. */
+  void queueLastRepeat() {
+    isRewritten = false;
+    savedSeq = member.nextSeq();
+  }
+
   Map<String, Object> offsetEntry() {
     return saved;
   }
@@ -177,6 +191,9 @@ final class OwnedShard {
   void commitRejected(long seq, String reason) {
     failedSeq = seq;
     rejection = reason;
+    if (!hasPendingOffset()) {
+      isRewritten = false; // A repeat would be rejected too.
+    }
   }
 
   void commitLost(long seq) {
@@ -197,12 +214,22 @@ final class OwnedShard {
     }
     position.timestamp().ifPresent(time -> entry.put("timestamp_ms", time.toEpochMilli()));
 
+    if (position.offset() != offset()) {
+      isRewritten = false;
+    } else if (!hasSameMetadata(entry, saved)) {
+      isRewritten = true;
+    }
     saved = entry;
     savedSeq = member.nextSeq();
     if (!equals(member.ownedShard(id))) {
       // The shard was released, so no heartbeat will carry this offset.
       commitLost(savedSeq);
     }
+  }
+
+  private static boolean hasSameMetadata(Map<String, Object> one, Map<String, Object> other) {
+    return one.getOrDefault("text", "").equals(other.getOrDefault("text", ""))
+        && Objects.equals(one.get("timestamp_ms"), other.get("timestamp_ms"));
   }
 
   /** Implements {@link Shard#flush}. It gives up the member's lock while it waits. */

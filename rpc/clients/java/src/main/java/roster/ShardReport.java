@@ -53,11 +53,14 @@ final class ShardReport {
   }
 
   private Map<String, Object> takeOffsets() {
-    // The least recently committed come first, so that no shard starves.
+    // Repeats get the room that is left. The least recently sent come first, so that none starves.
     var pending =
         shards.values().stream()
-            .filter(OwnedShard::hasPendingOffset)
-            .sorted(Comparator.comparingLong(OwnedShard::ackedSeq))
+            .filter(shard -> shard.hasPendingOffset() || shard.isRewritten())
+            .sorted(
+                Comparator.comparing(OwnedShard::hasPendingOffset)
+                    .reversed()
+                    .thenComparingLong(OwnedShard::ackedSeq))
             .toList();
     var offsets = new HashMap<String, Object>();
     int bytes = 0;
@@ -70,7 +73,9 @@ final class ShardReport {
       shard.offsetSent(seq);
     }
     for (var shard : pending.subList(offsets.size(), pending.size())) {
-      deferred.add(shard.id);
+      if (shard.hasPendingOffset()) {
+        deferred.add(shard.id);
+      }
     }
     return offsets;
   }
