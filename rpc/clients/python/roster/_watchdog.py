@@ -122,7 +122,8 @@ class Watchdog(threading.Thread):
             # The member id is a secret, and other users can read the arguments of a process.
             env={**os.environ, "ROSTER_LEAVE_PATH": leave_path},
         )
-        _children.set_tag(self.process.pid, _children.UNTAGGED)
+        if self.tag in _children.get_tags(self.process.pid):
+            _children.try_to_tag(self.process.pid, _children.UNTAGGED)
 
     def await_ready(self, is_cancelled: Callable[[], bool]) -> bool:
         """Returns False if the wait is cancelled. Raises RuntimeError if the process has ended."""
@@ -245,7 +246,7 @@ def supervise(worker: int, tag: int, state: Json) -> str | None:
                 await_exit_timer(state)
             # If the worker has exited, its pid may be reused. A frozen program's launcher may be
             # this process's parent, and then only the tag identifies the worker.
-            if os.getppid() == worker or _children.get_tag(worker) == tag:
+            if os.getppid() == worker or tag in _children.get_tags(worker):
                 os.kill(worker, signal.SIGKILL)
                 cause = "watchdog"
             _children.kill_tagged(tag)

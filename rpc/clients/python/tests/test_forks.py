@@ -146,7 +146,7 @@ from roster import _children
 
 threading.Thread.start = lambda _: None  # The worker's thread has not had its turn yet.
 roster.Worker(roster.Client(sys.argv[1]), "crew", ["bots"], print).start()
-assert _children.get_tag(os.getpid()) == _children.tags[os.getpid()]
+assert _children.tags[os.getpid()] in _children.get_tags(os.getpid())
 """
     run_program(program, node)
 

@@ -1,8 +1,10 @@
 """Work that starts processes. With the arguments `work FUNCTION NODE`, this file is the worker."""
 
 import asyncio
+import errno
 import multiprocessing
 import os
+import resource
 import signal
 import subprocess
 import sys
@@ -11,9 +13,13 @@ import unittest
 from concurrent.futures import ProcessPoolExecutor
 from multiprocessing.process import BaseProcess
 from pathlib import Path
+from unittest import mock
 
 import roster
+from roster import _children
 from roster.testing import Throwaway
+
+RLIMIT_LOCKS = 10
 
 
 def use_pools(shard):
@@ -61,6 +67,29 @@ async def leave_children_of_task(shard):
     child = await asyncio.create_subprocess_exec("sleep", "600")
     print(child.pid, *await asyncio.to_thread(start_indirect_children), flush=True)
     await shard.sleep(3600)
+
+
+def use_older_fork_server(shard):
+    later = multiprocessing.get_context("forkserver").Process(target=time.sleep, args=[600])
+    later.start()
+    print(earlier.pid, later.pid, flush=True)
+    shard.sleep(3600)
+
+
+def leave_children_without_locks_limit(shard):
+    leave_children(shard)
+
+
+def forbid_limits(*limits):
+    """gVisor rejects a change of RLIMIT_LOCKS in this way."""
+    prlimit = resource.prlimit
+
+    def restricted(pid, limit, *values):
+        if values and limit in limits:
+            raise PermissionError(errno.EPERM, "Operation not permitted")
+        return prlimit(pid, limit, *values)
+
+    return mock.patch("resource.prlimit", restricted)
 
 
 def list_patches(shard):
@@ -141,6 +170,39 @@ class Processes(unittest.TestCase):
                 worker = self.start(work)
                 self.check_crash_kills(worker, worker.stdout.readline().split())
 
+    def test_so_do_those_of_a_fork_server_that_is_older_than_the_worker(self):
+        worker = self.start(use_older_fork_server)
+        self.check_crash_kills(worker, worker.stdout.readline().split())
+
+    def test_so_do_they_where_the_first_limit_cannot_be_set(self):
+        worker = self.start(leave_children_without_locks_limit)
+        self.check_crash_kills(worker, worker.stdout.readline().split())
+
+    def test_a_worker_warns_once_if_no_limit_can_be_set(self):
+        with (
+            Throwaway() as node,
+            forbid_limits(RLIMIT_LOCKS, resource.RLIMIT_RSS),
+            mock.patch.dict(_children.tags, clear=True),
+            self.assertLogs("roster", "WARNING") as logs,
+        ):
+            node.client.create_shards("bots", ["alice"])
+            with roster.Worker(node.client, "crew", ["bots"], session_timeout=300):
+                next(owners for owners in node.client.watch("crew") if owners)
+        self.assertEqual(sum("would survive a crash" in line for line in logs.output), 1)
+
+    def test_a_worker_in_a_fork_leaves_the_processes_of_its_parent_alone(self):
+        program = """if True:
+            import multiprocessing, os, time
+            from roster import _children
+            child = multiprocessing.get_context("forkserver").Process(target=time.sleep, args=[600])
+            child.start()
+            if os.fork() == 0:
+                os._exit(len(_children.find_tagged(_children.tag_descendants())))
+            print(os.wait()[1])
+            child.kill()
+        """
+        self.assertEqual(subprocess.check_output([sys.executable, "-c", program]), b"0\n")
+
     def test_under_gevent_only_a_crash_kills(self):
         worker = self.start_program(Path(__file__).with_name("gevent_worker.py"))
         pids = worker.stdout.readline().split()
@@ -156,6 +218,11 @@ class Processes(unittest.TestCase):
 
 if __name__ == "__main__" and sys.argv[1:2] == ["work"]:
     original = standard_functions()
+    if sys.argv[2] == use_older_fork_server.__name__:
+        earlier = multiprocessing.get_context("forkserver").Process(target=time.sleep, args=[600])
+        earlier.start()
+    if sys.argv[2] == leave_children_without_locks_limit.__name__:
+        forbid_limits(RLIMIT_LOCKS).start()
     with ProcessPoolExecutor(1) as executor:
         roster.Worker(
             roster.Client([sys.argv[3]]),
