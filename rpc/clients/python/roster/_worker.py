@@ -15,7 +15,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from functools import partial
 from typing import Literal
 
-from . import _children, _signals, _watchdog
+from . import _at_exit, _children, _signals, _watchdog
 from ._client import Client
 from ._errors import NotOwnerError
 from ._events import Events, ShardsCallback, WarmupCallback
@@ -165,11 +165,15 @@ class Worker:
     def start(self) -> None:
         """Works in the background until `close`. It installs no signal handler.
 
+        If the program returns or raises before `close`, the worker leaves at the exit. It does not
+        drain then, and waits for the work for at most 10 seconds.
+
         Raises:
             RuntimeError: The worker is running.
         """
         self._prepare_start()
         self._start(loop=None)
+        _at_exit.register(self)
 
     @contextlib.asynccontextmanager
     async def lifespan(self, _app: object = None, /) -> AsyncIterator[None]:
@@ -342,6 +346,13 @@ class Worker:
         if not self._warn_if_forked():
             self._stopping.set()
             self._member.leave()
+
+    def _await_end(self, timeout_s: float) -> bool:
+        """Returns whether the worker has ended within this time."""
+        if self._thread is None or not self._thread.is_alive():
+            return True
+        self._thread.join(timeout_s)
+        return not self._thread.is_alive()
 
     def _leave_after_server(self) -> None:
         """The server has closed its port, so a drain would only keep callers waiting."""
