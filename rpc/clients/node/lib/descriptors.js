@@ -14,7 +14,9 @@ const O_CLOEXEC = 0o2000000;
  */
 function closeInheritedAbove(lastKeptFd) {
   const directory = '/proc/self/fdinfo'; // Only Linux has it.
-  if (!fs.existsSync(directory)) {
+  // The watchdog inherits the flags of Node's permission model, under which even a look throws.
+  const mayRead = process.permission?.has('fs.read', directory) ?? true;
+  if (!mayRead || !fs.existsSync(directory)) {
     return;
   }
   for (const fd of fs.readdirSync(directory).map(Number)) {

@@ -176,3 +176,19 @@ test("the watchdog works under Node's permission model", { timeout: 120000 }, as
   const reads = [dirname(dirname(LIBRARY)), '/proc'].map((path) => `--allow-fs-read=${path}/*`);
   await assertCleanCrash(t, ['--permission', '--allow-child-process', '--allow-net', ...reads]);
 });
+
+test('a worker starts under that model without access to /proc', { timeout: 120000 }, async (t) => {
+  const node = await start(t);
+  const program = `
+    const { Client, Worker } = require(process.argv[1]);
+    const client = new Client({ nodes: ['${node.workers}'] });
+    const work = () => process.kill(process.pid, 'SIGKILL');
+    new Worker({ client, group: 'crew', topics: ['bots'], work, sessionTimeoutMs: 300000 }).run();`;
+  const library = `--allow-fs-read=${dirname(dirname(LIBRARY))}/*`;
+  const flags = ['--permission', '--allow-child-process', '--allow-net', library];
+  const parent = spawn(process.execPath, [...flags, '-e', program, LIBRARY], { stdio: 'ignore' });
+  assert.deepEqual(await once(parent, 'close'), [null, 'SIGKILL']);
+
+  const worker = newWorker(node.client, { group: 'crew' });
+  await whileRunning(worker, () => until(() => t.signal.aborted || worker.shards().length === 2));
+});
