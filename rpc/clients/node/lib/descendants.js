@@ -1,7 +1,8 @@
 // @ts-check
 'use strict';
 // The processes that a worker has started, and that are to end with it. That excludes a daemon,
-// which has its own session, and another worker, which has its own tag.
+// which has its own session, and another worker, which has its own tag. A session that the work
+// itself has opened is no daemon's: see detached-children.js.
 //
 // After a crash they have another parent, and they may have their own process group and
 // environment. They are therefore tagged with a soft RLIMIT_RSS: Linux does not enforce that
@@ -17,20 +18,24 @@ const PID_BITS = 22n; // proc(5), pid_max
 const EXIT_POLL_MS = 2;
 
 // The fields of /proc/PID/stat, counted from the one after the command.
-const [STATE, SESSION, FLAGS, THREAD_COUNT, START_TIME] = [0, 3, 6, 17, 19];
+// gVisor has that file, but may lack /proc/PID/limits.
+const [STATE, SESSION, FLAGS, THREAD_COUNT, START_TIME, RSS_LIMIT] = [0, 3, 6, 17, 19, 22];
 const PF_EXITING = 0x4;
 
 class Descendants {
   #worker;
   #session = '';
+  #detachedSessions;
   #tag = ''; // empty if they cannot be found
 
   /**
    * The worker and each of its watchdogs get the same tag.
    * @param {number} worker the pid of a process that still runs
+   * @param {Set<number>} detachedSessions may change later
    */
-  constructor(worker) {
+  constructor(worker, detachedSessions) {
     this.#worker = worker;
+    this.#detachedSessions = detachedSessions;
     const stat = statIfAlive(worker);
     if (stat && hasOwnProc()) {
       this.#session = stat[SESSION];
@@ -43,7 +48,7 @@ class Descendants {
   tagFromNowOn() {
     // Node's permission model may forbid a look at these paths, so each one is tried.
     for (const prlimit of PRLIMIT_PATHS) {
-      if (this.#tag && !this.#hasTag(this.#worker)) {
+      if (this.#tag && statIfAlive(this.#worker)?.[RSS_LIMIT] !== this.#tag) {
         spawnSync(prlimit, [`--pid=${this.#worker}`, `--rss=${this.#tag}:`], { stdio: 'ignore' });
       }
     }
@@ -83,12 +88,16 @@ class Descendants {
     return readdirSync('/proc')
       .map(Number)
       .filter((pid) => Number.isInteger(pid) && pid !== this.#worker)
-      .filter((pid) => this.#hasTag(pid) && statIfAlive(pid)?.[SESSION] === this.#session);
+      .filter((pid) => this.#includes(pid));
   }
 
   /** @param {number} pid */
-  #hasTag(pid) {
-    return read(`/proc/${pid}/limits`).includes(this.#tag);
+  #includes(pid) {
+    const stat = statIfAlive(pid);
+    if (stat?.[RSS_LIMIT] !== this.#tag) {
+      return false;
+    }
+    return stat[SESSION] === this.#session || this.#detachedSessions.has(Number(stat[SESSION]));
   }
 }
 
@@ -112,7 +121,7 @@ function read(path) {
   try {
     return readFileSync(path, 'latin1');
   } catch {
-    return ''; // The process has ended.
+    return ''; // The process has ended, or Node's permission model hides it.
   }
 }
 

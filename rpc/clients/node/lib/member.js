@@ -34,7 +34,7 @@ class Member extends EventEmitter {
   execution = new Execution(this);
   warmup = new Warmup(this);
   deadlines = new Deadlines(this);
-  watchdog = new Watchdog();
+  watchdog;
   lease = new Lease(0, 0); // from the last response
   textMaxBytes = DEFAULT_TEXT_MAX_BYTES;
   hasJoined = false; // as this member or an earlier one
@@ -44,6 +44,7 @@ class Member extends EventEmitter {
   releasedAt = -Infinity; // when this member or an earlier one last gave up a shard
 
   #transport;
+  #detachedChildren;
   #path; // It contains the member's secret.
   #hasLeader = false;
   #isUrgent = false; // The next heartbeat must not wait.
@@ -54,17 +55,19 @@ class Member extends EventEmitter {
   #leaveTimer;
   #drainTimers = [];
 
-  constructor(transport, options, events) {
+  constructor(transport, options, events, detachedChildren) {
     super();
     this.setMaxListeners(0); // Each flush() has a listener.
     this.options = options;
     this.events = events;
+    this.watchdog = new Watchdog(detachedChildren);
     this.#transport = transport;
+    this.#detachedChildren = detachedChildren;
     this.#path = pathOf('groups', options.group, 'members', randomUUID());
   }
 
   successor() {
-    const next = new Member(this.#transport, this.options, this.events);
+    const next = new Member(this.#transport, this.options, this.events, this.#detachedChildren);
     next.hasJoined = true;
     next.formerCluster = this.formerCluster;
     next.releasedAt = this.releasedAt;

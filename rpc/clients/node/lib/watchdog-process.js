@@ -27,7 +27,8 @@ const KILL_ADVICE =
 
 const workerPid = Number(process.argv[2]);
 const state = { killAt: null, hasLeft: false, cause: 'crash' }; // Messages are merged into it.
-const descendants = new Descendants(workerPid);
+const detachedSessions = new Set();
+const descendants = new Descendants(workerPid, detachedSessions);
 let poolCallCount = 0;
 let logged = Promise.resolve(); // when all lines are written
 
@@ -107,6 +108,14 @@ async function lookUpForWorker(host) {
   }
 }
 
+function noteSession({ session, isOpen }) {
+  if (isOpen) {
+    detachedSessions.add(session);
+  } else {
+    detachedSessions.delete(session);
+  }
+}
+
 // Resolves when the worker has left or is gone.
 function serveWorker() {
   return new Promise((resolve) => {
@@ -114,6 +123,10 @@ function serveWorker() {
     process.on('message', (message) => {
       if (message.lookUp) {
         lookUpForWorker(message.lookUp);
+        return;
+      }
+      if (message.session) {
+        noteSession(message);
         return;
       }
       Object.assign(state, message);

@@ -6,7 +6,8 @@
 // An update on its channel has the time at which to kill or null, some of the shards whose lease
 // ends then, and the nodes with their last addresses. It has `token` and `fileSecret` if one of
 // them has changed. The last message of an orderly leave has `hasLeft`. The watchdog sends
-// `hasDeleted` when a node has confirmed the leave.
+// `hasDeleted` when a node has confirmed the leave. { session, isOpen } adds or removes the session
+// of a detached child.
 //
 // The watchdog also resolves the nodes' names: it responds to { lookUp: host } with { host, found }
 // or { host, error }. Node cannot cancel a lookup, and runs only two at once. In the worker's own
@@ -67,6 +68,11 @@ class Watchdog {
   #lookups = new Map(); // for each pending host, the callbacks that take the response
   #isClosed = false;
   #hasDeleted = false;
+  #detachedChildren;
+
+  constructor(detachedChildren) {
+    this.#detachedChildren = detachedChildren;
+  }
 
   // Resolves to true when the watchdog is ready, or to false if the signal aborts before that.
   // `mayKill` is false if a callback replaces the kill.
@@ -75,7 +81,7 @@ class Watchdog {
       this.#abortTimer = new AbortTimer();
       await this.#abortTimer.start(this.#endWorker);
     }
-    new Descendants(process.pid).tagFromNowOn();
+    this.#descendants().tagFromNowOn();
     let isReady = false;
     try {
       isReady = await this.#startProcess(leavePath, credentials, { signal, warn });
@@ -112,6 +118,7 @@ class Watchdog {
     try {
       await abortable(this.#awaitGreeting(), signal);
       stderr.open();
+      this.#detachedChildren.watch((session, isOpen) => this.#send({ session, isOpen }));
       return true;
     } catch (error) {
       this.#child.off('exit', this.#endWorker);
@@ -211,7 +218,7 @@ class Watchdog {
       }
       // An exit would wait for the application's blocked threads, and end the timer before that.
       this.#abortTimer?.set(now());
-      new Descendants(process.pid).kill();
+      this.#descendants().kill();
       // A log that nobody reads must not hold us.
       const line = 'roster: the watchdog exited; stopping the worker\n';
       stderr.withoutBlocking(() => writeSync(STDERR_FD, line));
@@ -220,6 +227,10 @@ class Watchdog {
       process.exit(1);
     }
   };
+
+  #descendants() {
+    return new Descendants(process.pid, this.#detachedChildren.sessions);
+  }
 
   #receive(message) {
     if (message.hasDeleted) {

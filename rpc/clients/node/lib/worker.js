@@ -5,6 +5,7 @@ const { setMaxListeners } = require('node:events');
 const { AwaitedCalls } = require('./awaited-calls');
 const { CallSite } = require('./call-site');
 const { transports } = require('./client');
+const { DetachedChildren } = require('./detached-children');
 const { Events } = require('./events');
 const { BACKOFF_MS } = require('./failures');
 const { healthHandler, workerEvents } = require('./health');
@@ -26,6 +27,7 @@ class Worker {
   #member;
   #stopper = new AbortController();
   #awaitedCalls = new AwaitedCalls();
+  #detachedChildren = new DetachedChildren(() => this.#awaitedCalls.includesCaller());
   #running;
   #endState; // replaces the member's state after the last session
 
@@ -37,7 +39,7 @@ class Worker {
     this.#transport = transports.get(options.client).fork();
     this.#events = new Events(this.#transport, this.#options);
     workerEvents.set(this, this.#events);
-    this.#member = new Member(this.#transport, this.#options, this.#events);
+    this.#member = new Member(this.#transport, this.#options, this.#events, this.#detachedChildren);
     setMaxListeners(0, this.#stopper.signal); // Each synced topic has a listener.
   }
 
@@ -108,6 +110,7 @@ class Worker {
     let syncs = [];
     try {
       checkProcess();
+      this.#detachedChildren.open();
       syncs = syncShards.map((entry) => syncRepeatedly(client, entry, this.#events, signal));
       while (!signal.aborted) {
         await this.#member.runSession(signal);
@@ -124,6 +127,7 @@ class Worker {
     } finally {
       this.#stopper.abort();
       this.#awaitedCalls.close();
+      this.#detachedChildren.close();
       this.#transport.close();
       await Promise.all(syncs);
       await this.#transport.queuedLogger.flush();
