@@ -74,29 +74,28 @@ func (d descendants) contains(pid int) bool {
 		return false
 	}
 	stat, isAlive := statOf(pid)
-	if !isAlive || stat.session != d.Session {
-		return false
-	}
-	// Unlike prlimit(2), this needs no privilege if the process has changed its user.
-	limits, _ := os.ReadFile(fmt.Sprintf("/proc/%d/limits", pid))
-	return bytes.Contains(limits, fmt.Append(nil, d.Tag))
+	return isAlive && stat.session == d.Session && stat.rssLimit == d.Tag
 }
 
 type processStat struct {
 	session   string
 	startTime uint64
+	// prlimit(2) needs a privilege if the process has changed its user, and gVisor may lack
+	// /proc/PID/limits.
+	rssLimit uint64
 }
 
 func statOf(pid int) (stat processStat, isAlive bool) {
 	// The fields of proc(5), counted from the one after the command, which is in parentheses.
-	const state, session, threadCount, startTime = 0, 3, 17, 19
+	const state, session, threadCount, startTime, rssLimit = 0, 3, 17, 19, 22
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
-	if len(fields) <= startTime {
+	if len(fields) <= rssLimit {
 		return stat, false
 	}
 	stat.session = fields[session]
 	stat.startTime, _ = strconv.ParseUint(fields[startTime], 10, 64)
+	stat.rssLimit, _ = strconv.ParseUint(fields[rssLimit], 10, 64)
 	// The state is that of the first thread, which may exit before the others.
 	return stat, fields[state] != "Z" || fields[threadCount] != "1"
 }

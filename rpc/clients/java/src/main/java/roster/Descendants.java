@@ -32,6 +32,7 @@ final class Descendants {
   private static final int SESSION = 3;
   private static final int THREAD_COUNT = 17;
   private static final int START_TIME = 19;
+  private static final int RSS_LIMIT = 22; // gVisor may lack /proc/PID/limits.
 
   private final long worker;
   private final String session;
@@ -54,7 +55,7 @@ final class Descendants {
   /** Tags the processes that the worker starts from now on. Java itself cannot set a limit. */
   void tagFromNowOn() throws IOException, InterruptedException {
     var prlimit = PRLIMIT_PATHS.stream().filter(path -> new File(path).canExecute()).findFirst();
-    if (tag.isEmpty() || prlimit.isEmpty() || hasTag(worker)) {
+    if (tag.isEmpty() || prlimit.isEmpty() || hasTag(statIfAlive(worker))) {
       return;
     }
     new ProcessBuilder(prlimit.get(), "--pid=" + worker, "--rss=" + tag + ":").start().waitFor();
@@ -88,15 +89,12 @@ final class Descendants {
     if (tag.isEmpty() || pid == worker || pid == ProcessHandle.current().pid()) {
       return false;
     }
-    if (!hasTag(pid)) {
-      return false;
-    }
     var stat = statIfAlive(pid);
-    return !stat.isEmpty() && session.equals(stat.get(SESSION));
+    return hasTag(stat) && session.equals(stat.get(SESSION));
   }
 
-  private boolean hasTag(long pid) {
-    return read(pid, "/limits").contains(tag);
+  private boolean hasTag(List<String> stat) {
+    return !stat.isEmpty() && tag.equals(stat.get(RSS_LIMIT));
   }
 
   /** The /proc of another PID namespace has other numbers. */
@@ -110,7 +108,7 @@ final class Descendants {
   }
 
   private static List<String> statIfAlive(long pid) {
-    var text = read(pid, "/stat");
+    var text = readStat(pid);
     if (text.isEmpty()) {
       return List.of();
     }
@@ -121,8 +119,8 @@ final class Descendants {
     return hasExited ? List.of() : stat;
   }
 
-  private static String read(long pid, String file) {
-    try (var input = new FileInputStream("/proc/".concat(Long.toString(pid)).concat(file))) {
+  private static String readStat(long pid) {
+    try (var input = new FileInputStream("/proc/".concat(Long.toString(pid)).concat("/stat"))) {
       return new String(input.readAllBytes(), ISO_8859_1);
     } catch (IOException hasEnded) {
       return "";
