@@ -243,6 +243,30 @@ def test_java_exits_while_its_join_waits_for_dns(project, tmp_path):
         assert worker.wait() == 128 + signal.SIGTERM
 
 
+@pytest.mark.parametrize("project", ["java"], indirect=True)
+@pytest.mark.parametrize("mode", ["hold", "task"])
+def test_java_exits_when_a_virtual_thread_says_so(project, mode):
+    with Throwaway() as node:
+        node.client.create_shards("bots", ["alice"])
+        with spawn([*project.java.split(), "VirtualExit", node.workers, mode]) as worker:
+            assert worker.wait() == 7
+
+
+@pytest.mark.parametrize("project", ["java"], indirect=True)
+@pytest.mark.parametrize("mode", ["late", "handover"])
+def test_java_waits_after_sigterm_until_a_virtual_thread_ends_or_exits(project, mode):
+    with Throwaway() as node:
+        node.client.create_shards("bots", ["alice"])
+        with spawn([*project.java.split(), "VirtualExit", node.workers, mode]) as worker:
+            assert worker.stdout.readline() == b"working\n"
+            worker.terminate()
+            # The JVM keeps the status of the signal, which came first.
+            assert worker.wait() == 128 + signal.SIGTERM
+        export = rosterctl("-b", node.admin, "group", "export", "crew", "-o", "json").stdout
+        offsets = [row["offset"] for row in json.loads(export)["offsets"]]
+        assert (11 in offsets) == (mode == "handover")
+
+
 def test_probes_of_the_example(project, monkeypatch):
     def status(path):
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as conn:

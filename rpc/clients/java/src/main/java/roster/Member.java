@@ -166,10 +166,11 @@ final class Member {
     return ShardHold.open(this, shard, origin);
   }
 
-  synchronized boolean hasHoldFrom(Thread thread) {
+  synchronized List<Thread> holdingThreads() {
     return shards.values().stream()
         .flatMap(shard -> shard.holds().stream())
-        .anyMatch(hold -> hold.origin.thread().equals(thread));
+        .map(hold -> hold.origin.thread())
+        .toList();
   }
 
   synchronized Snapshot snapshot() {

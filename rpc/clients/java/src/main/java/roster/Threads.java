@@ -1,6 +1,5 @@
 package roster;
 
-import java.util.Arrays;
 import java.util.Optional;
 
 /** Starts and pauses the library's daemon threads. */
@@ -35,16 +34,5 @@ final class Threads {
 
   static boolean isInterrupted() {
     return Thread.currentThread().isInterrupted();
-  }
-
-  /** Whether any thread is inside System.exit(), from which it will never return. */
-  static boolean isExitCalled() {
-    return Thread.getAllStackTraces().values().stream()
-        .flatMap(Arrays::stream)
-        .anyMatch(Threads::isExit);
-  }
-
-  private static boolean isExit(StackTraceElement frame) {
-    return "java.lang.Runtime".equals(frame.getClassName()) && "exit".equals(frame.getMethodName());
   }
 }

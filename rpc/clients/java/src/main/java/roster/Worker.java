@@ -189,7 +189,7 @@ public final class Worker implements Holder, AutoCloseable {
   @Override
   public void close() {
     shutdown();
-    if (context.threads.containsCurrent() || hasHoldFromCurrentThread()) {
+    if (context.threads.containsCurrent() || holdingThreads().contains(Thread.currentThread())) {
       return;
     }
     boolean wasInterrupted = false;
@@ -199,7 +199,7 @@ public final class Worker implements Holder, AutoCloseable {
       } catch (InterruptedException interrupted) {
         wasInterrupted = true;
       }
-    } while (terminated.getCount() > 0 && !Threads.isExitCalled());
+    } while (terminated.getCount() > 0 && !SystemExit.isCalled(holdingThreads()));
     if (wasInterrupted) {
       Thread.currentThread().interrupt();
     }
@@ -269,9 +269,8 @@ public final class Worker implements Holder, AutoCloseable {
     return current.hold(id, ownerEpoch, ShardHold.Origin.ofCaller());
   }
 
-  private boolean hasHoldFromCurrentThread() {
-    var current = member;
-    return current != null && current.hasHoldFrom(Thread.currentThread());
+  private List<Thread> holdingThreads() {
+    return Optional.ofNullable(member).map(Member::holdingThreads).orElse(List.of());
   }
 
   private boolean isShutdown() {
