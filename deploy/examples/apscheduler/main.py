@@ -17,6 +17,7 @@ from apscheduler.triggers.base import BaseTrigger
 from jobs import JOBS
 
 CATCH_UP_INTERVAL_S = 5
+LONGEST_RUN_S = 24 * 3600
 STARTED_AT = int(time.time())
 
 
@@ -77,7 +78,8 @@ class Job:
 
 client = roster.Client(os.environ.get("ROSTER", "127.0.0.1:9095").split(","))
 client.create_shards("jobs", [name for name, _, _ in JOBS])
-worker = roster.Worker(client, "scheduler", ["jobs"])
+# By default, a shutdown would kill a run after a minute.
+worker = roster.Worker(client, "scheduler", ["jobs"], release_timeout=LONGEST_RUN_S)
 
 # During a run, a second instance returns at once. APScheduler would log each one that it skips.
 scheduler = BackgroundScheduler(job_defaults={"max_instances": 2})

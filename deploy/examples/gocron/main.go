@@ -21,7 +21,10 @@ import (
 	"roster"
 )
 
-const catchUpInterval = 5 * time.Second
+const (
+	catchUpInterval = 5 * time.Second
+	longestRun      = 24 * time.Hour
+)
 
 var startedAt = time.Now()
 
@@ -107,7 +110,12 @@ func run() error {
 		return err
 	}
 	defer client.Close()
-	worker := &roster.Worker{Client: client, Group: "scheduler", Topics: []string{"jobs"}}
+	worker := &roster.Worker{
+		Client:         client,
+		Group:          "scheduler",
+		Topics:         []string{"jobs"},
+		ReleaseTimeout: longestRun, // By default, a shutdown would kill a run after a minute.
+	}
 
 	scheduler, err := gocron.NewScheduler(gocron.WithLocation(time.UTC))
 	if err != nil {

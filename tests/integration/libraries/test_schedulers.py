@@ -12,6 +12,7 @@ import os
 import subprocess
 import threading
 import time
+import urllib.request
 
 import pytest
 import roster
@@ -234,6 +235,20 @@ def test_no_run_overlaps_or_repeats_in_rolling_deploys(deployment):
         times = runs.times_of(job)
         assert times == sorted(set(times))
     assert runs.overlaps == []
+
+
+def test_the_cluster_lets_a_leaving_replica_finish_a_long_run(deployment):
+    deployment.runs.may_end.clear()
+    replica = deployment.start({"clock": EVERY_SECOND})
+    deployment.runs.await_run("clock", replica)
+    replica.terminate()
+    url = f"http://{deployment.node.admin}/v1/groups/{GROUP}"
+
+    def release_timeout_ms():
+        with urllib.request.urlopen(url) as response:
+            return json.load(response)["members"][0].get("rebalance_timeout_ms")
+
+    assert wait_until(release_timeout_ms, TIMEOUT_S, "it does not leave") == 24 * 3600 * 1000
 
 
 def test_a_time_that_falls_into_a_handover_runs_once(deployment):
