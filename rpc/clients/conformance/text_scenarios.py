@@ -1,12 +1,14 @@
 """The scenarios in which the next owner must get the text that was saved last."""
 
+import collections
 import threading
 
 from harness import GROUP, TOPIC
 from rules import Violation
-from scenarios import check_start, scenario
+from scenarios import ROUNDS, check_start, scenario
 
 SHARD = f"{TOPIC}/alice"
+CROWD, LARGE_TEXT_BYTES = 280, 4000  # Together they exceed the limit of a request.
 
 
 def stored_text(harness):
@@ -107,6 +109,29 @@ def parting(harness):
     a.proxy.intercept = deliver_before(delayed, is_part_of_leave)
     a.stop()
     check_last_text(harness)
+
+
+@scenario
+def crowded(harness):
+    """Not all repeats fit into one heartbeat. They take turns, and the long polls go on."""
+    harness.need_library("cheap way to run hundreds of shards")
+    names = [f"bot-{number}" for number in range(CROWD)]
+    harness.call("POST", f"/v1/topics/{TOPIC}/shards", {"create": names})
+    write_text(harness, "x" * LARGE_TEXT_BYTES)
+    counts = collections.Counter()
+
+    def count_repeats(call):
+        if call.heartbeat.get("wait_ms") != 0:
+            counts.update(call.field("offsets").keys())
+        return call.forward()
+
+    a = harness.worker(count_repeats).start("noting")
+    harness.wait(
+        lambda: all(counts[f"{TOPIC}/{name}"] > ROUNDS for name in names),
+        "rewrite",
+        "the long polls of A have repeated each text",
+    )
+    a.stop()
 
 
 @scenario

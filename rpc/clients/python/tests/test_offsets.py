@@ -8,7 +8,17 @@ import threading
 from unittest import mock
 
 import pytest
-from support import GROUP, LONG_S, Holder, idle, new_worker, save_rejected_offset, wait_until
+from support import (
+    GROUP,
+    LONG_S,
+    Holder,
+    heartbeats,
+    idle,
+    new_worker,
+    save_rejected_offset,
+    spy_on_requests,
+    wait_until,
+)
 
 import roster
 from roster._runtime import now
@@ -223,3 +233,14 @@ def test_last_offsets_that_need_several_heartbeats_are_committed(client, is_remo
         assert {starts.get() for _ in names} == {0}
     with new_worker(client, work, "big"):
         assert {starts.get() for _ in names} == {1}
+
+
+def test_a_rejected_text_is_not_repeated(client, holder):
+    shard = holder.take("alice")
+    save_rejected_offset(shard)
+    with pytest.raises(roster.OffsetRejectedError):
+        shard.flush()
+    with spy_on_requests(client) as requests:
+        shard.member.wakeup()
+        wait_until(lambda: heartbeats(requests))
+    assert heartbeats(requests)[0]["offsets"] == {}
