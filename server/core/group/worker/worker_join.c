@@ -206,6 +206,20 @@ static struct request_error check_origin(const struct worker_heartbeat *hb,
         RESPONSE_SPAN(former));
 }
 
+/* [holder] has the worker's name, or is NULL. */
+static void admit(const struct worker_heartbeat *hb, const struct member *holder)
+{
+    struct record_consumer_member record = record_of(hb);
+    if (holder != NULL) {
+        take_name(hb, holder, &record);
+    } else {
+        consumer_join_as_new(hb->c, hb->runtime, hb->req, &record);
+    }
+    if ((hb->req->done & STEP_JOINED) != 0) {
+        warn_of_missing_topic(hb);
+    }
+}
+
 void worker_join(struct worker_heartbeat *hb, struct group_slot *slot)
 {
     if (!may_join(hb)) {
@@ -219,7 +233,9 @@ void worker_join(struct worker_heartbeat *hb, struct group_slot *slot)
     if (failure.error == KAFKA_NONE) {
         failure = check_origin(hb, slot);
     }
-    if (failure.error == KAFKA_NONE) {
+    /* A worker that had offsets elsewhere is checked below, since it may have to pause the group
+     * before a new worker starts it over: R35 (lost offsets). */
+    if (failure.error == KAFKA_NONE && span_is_empty(hb->request->former_cluster)) {
         failure = check_cluster_age(hb);
     }
     if (failure.error != KAFKA_NONE) {
@@ -246,15 +262,12 @@ void worker_join(struct worker_heartbeat *hb, struct group_slot *slot)
     if (worker_lost_offsets_delays(hb)) {
         return;
     }
-    struct record_consumer_member record = record_of(hb);
-    if (holder != NULL) {
-        take_name(hb, holder, &record);
-    } else {
-        consumer_join_as_new(hb->c, hb->runtime, hb->req, &record);
+    failure = check_cluster_age(hb);
+    if (failure.error != KAFKA_NONE) {
+        worker_respond_error(hb, failure);
+        return;
     }
-    if ((hb->req->done & STEP_JOINED) != 0) {
-        warn_of_missing_topic(hb);
-    }
+    admit(hb, holder);
 }
 
 /* Batches a record that bumps the group epoch. False: the request was delayed or rejected. */
