@@ -13,6 +13,7 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/offsets/expiry_batch.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group_routes.h"
 #include "server/core/state/records/record.h"
 
 enum {
@@ -144,6 +145,10 @@ static bool is_in_use(const struct state *state, const struct group_slot *slot)
     }
     /* R29 (mirror): offsets that were deleted only here would be imported again. */
     if (group_cutover_needs_mirror(group, NULL)) {
+        return true;
+    }
+    /* R32 (moves): a move hands over its starts only for a group that exists. */
+    if (group_routes_is_moving(state, group->name)) {
         return true;
     }
     /* R34 (start): a new group of this name could start later. */

@@ -200,6 +200,10 @@ bool group_sync_warn(struct sync_task *task,
                      const char *why,
                      const char *what_to_do)
 {
+    /* Whatever has failed, the operator looks for the reason of the wait under this name. */
+    if (task->holds_move) {
+        event = "move_waiting";
+    }
     if (task->denied != NULL) {
         why = task->denied;
         what_to_do = "the gateway's user lacks a permission, which is logged as kafka_denied";

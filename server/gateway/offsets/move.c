@@ -10,7 +10,7 @@
 #include "server/gateway/offsets/move_starts.h"
 #include "server/gateway/rewrite/rewrite_heartbeat.h"
 
-enum { MEMBERS_POLL_MS = 200 };
+enum { MEMBERS_POLL_MS = 200, AWAIT_HELD_MS = 300000 };
 
 /* ---- Waiting for a running group to become empty ---- */
 
@@ -313,7 +313,8 @@ static bool is_held(const struct sync_task *task, enum group_route_kind leaving)
 }
 
 /* An operator's request stays with a move that is held, and gets its outcome. If it were told to
- * retry instead, it would begin the move again after somebody has cancelled it. */
+ * retry instead, it would begin the move again after somebody has cancelled it. The task stays only
+ * for a limited time, because its request may be long gone. */
 static enum move_result await_held(struct sync_task *task,
                                    enum group_route_kind leaving,
                                    enum move_result result)
@@ -323,7 +324,11 @@ static enum move_result await_held(struct sync_task *task,
     }
     sync_task_mark_stalled(task);
     move_hold_disarm(task);
+    int64_t until_ms = sync_tasks_now_ms(task->sync) + AWAIT_HELD_MS;
     while (is_held(task, leaving)) {
+        if (sync_tasks_now_ms(task->sync) >= until_ms) {
+            return MOVE_RETRY;
+        }
         group_sync_unlock(task);
         if (!sleep_and_lock(task)) {
             return MOVE_RETRY;

@@ -12,9 +12,8 @@
  *   2. begin_leaving() stores the LEAVING route, which makes the members revoke their partitions.
  *   3. finish_leaving() polls until the group is empty, or gateway.move.timeout.ms has passed.
  *   4. The handover (move_handover.h) to Roster stores MOVING_IN, waits until no commit can reach
- * Kafka, and imports the offsets. The import's last log entry completes the move. That to Kafka
- *      mirrors all offsets, and one entry then releases the group and
- *      stores KAFKA.
+ *      Kafka, and imports the offsets. The import's last log entry completes the move. That to
+ *      Kafka mirrors all offsets, and one entry then releases the group and stores KAFKA.
  *
  * A move that fails restores the first route, unless it has starts (move_hold.h). A new leader
  * continues from the route that it finds.

@@ -7,7 +7,7 @@
 
 enum move_result move_reject(struct sync_task *task, const char *why, const char *what_to_do)
 {
-    group_sync_warn(task, task->holds_move ? "move_waiting" : "move_rejected", why, what_to_do);
+    group_sync_warn(task, "move_rejected", why, what_to_do);
     return MOVE_REJECTED;
 }
 

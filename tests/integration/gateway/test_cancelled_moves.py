@@ -106,7 +106,11 @@ class BeforeTheTimeout(Cancelled):
 
 
 class Timeout(Cancelled):
-    MORE = {**Running.MORE, "gateway.move.timeout.ms": 1000}
+    MORE = {
+        **Running.MORE,
+        "gateway.move.timeout.ms": 1000,
+        "offsets.retention.check.interval.ms": 100,
+    }
 
     @both_directions
     def test_a_move_with_starts_outlasts_it(self, side, to):
@@ -140,6 +144,17 @@ class Timeout(Cancelled):
         self.await_held("roster", "member-timeout")
         self.kafka.members[self.group] = []
         self.await_moved("roster")
+
+    def test_listed_group_without_offsets_does_not_expire(self):
+        member = self.run_in_roster(1, 2)
+        self.begin("kafka", member, start_from="latest")
+        denied = commit_error(TOPIC_DENIED, name="t", topic_id=self.kafka.topics["t"].id)
+        self.kafka.hooks["OffsetCommit"] = lambda _: denied
+        member.rejoin(timeout_ms=1000)
+        self.await_held("kafka", "topic-denied")
+
+        del self.kafka.hooks["OffsetCommit"]
+        self.await_moved("kafka")
 
     def cancel_held(self):
         def is_held():
