@@ -128,9 +128,10 @@ void group_remove_member_respond(struct exchange *exchange, const void *response
     const struct leave_group_response *left = response;
     if (left->error_code == KAFKA_INCONSISTENT_GROUP_PROTOCOL) {
         respond_error(exchange, 409, left->error_code,
-                      "The member may still be working, and its partitions would move at once: "
-                      "the group cannot become server-assigned, as with a custom assignor. Stop "
-                      "the member's process. If you know that it has ended, force the removal.");
+                      "The member may still be working, and its partitions would move at once. "
+                      "The group cannot become server-assigned, as with a custom assignor; the "
+                      "leader logs why as removal_rejected. Stop the member's process. If you know "
+                      "that it has ended, force the removal.");
     } else if (left->error_code != KAFKA_NONE) {
         reject_with_error(exchange, left->error_code, SPAN_NULL);
     } else if (left->members->error_code != KAFKA_NONE) {

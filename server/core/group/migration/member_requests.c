@@ -304,6 +304,9 @@ static void upgrade_to_remove(struct coordinator *c, struct group_slot *slot, st
         failure = upgrade_for_policy(c, slot, req);
     }
     if (failure.error != KAFKA_NONE) {
+        effects_log(&c->effects, EFFECT_INFO, "removal_rejected group=%s reason=\"%.*s\"",
+                    effect_text(&c->effects, slot->committed->name), (int)failure.text.len,
+                    (const char *)failure.text.data);
         request_reject(c, req, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
     }
 }
