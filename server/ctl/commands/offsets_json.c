@@ -76,6 +76,10 @@ static bool read_object(const char *name, const json_t *json, const struct offse
     if (!json_shape_check(json, file_fields, "%s", name)) {
         return false;
     }
+    if (json_object_size(json) == 0) {
+        ctl_error("%s: the object is empty, and needs the key \"offsets\"", name);
+        return false;
+    }
     /* Every export has this key, so null is what jq has left of a wrong path. */
     if (json_is_null(json_object_get(json, "offsets"))) {
         ctl_error("%s: \"offsets\" must be an array, not null", name);

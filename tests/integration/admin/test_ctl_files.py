@@ -108,6 +108,10 @@ class Offsets(Case):
         error = self.ctl("group", "import", "g", self.file(floats), status=REJECTED)
         self.assertIn('"partition" must be an integer', error)
 
+    def test_an_empty_object_is_rejected(self):
+        error = self.ctl("group", "import", "g", self.file("{}"), "--execute", status=USAGE)
+        self.assertIn("the object is empty", error)
+
     def test_json_of_another_shape_changes_nothing(self):
         row = {"topic": "jobs", "partition": 0, "offset": 1700}
         good = {"offsets": [row], "started": ["jobs"]}
