@@ -95,6 +95,7 @@ add_library(core STATIC
     group/consumer/subscription/regex_acl.c
     group/consumer/subscription/subscription_scan.c
     group/consumer/subscription/topic_changes.c
+    group/consumer/subscription/topic_growth.c
     group/consumer/subscription/topic_names.c
     group/consumer/subscription/topic_starts.c
     group/consumer/target/balance.c
@@ -305,7 +306,6 @@ add_library(core STATIC
     topics/shard_sync.c
     topics/sync_list.c
     topics/sync_plan.c
-    topics/topic_growth.c
     topics/topics.c
     topics/unlisted_expiry.c
     view/group_view.c

@@ -10,6 +10,7 @@
 #include "server/core/gateway/leaving_group.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/member/long_poll.h"
+#include "server/core/group/consumer/subscription/topic_growth.h"
 #include "server/core/group/consumer/target/consumer_compute.h"
 #include "server/core/group/migration/group_types.h"
 #include "server/core/group/runtime/member_principal.h"
@@ -28,7 +29,6 @@
 #include "server/core/topics/reclaim.h"
 #include "server/core/topics/retirement.h"
 #include "server/core/topics/shard_returns.h"
-#include "server/core/topics/topic_growth.h"
 #include "server/core/topics/unlisted_expiry.h"
 
 /* The shortest record has a type, a version and one field. */

@@ -117,16 +117,16 @@ struct coordinator {
     /* group/consumer/subscription/topic_names.c */
     struct topic_names *topic_names[LIMIT_TOPIC_NAME_COPIES];
     struct scan_queue scan_queue;
-    struct long_polls *long_polls; /* group/consumer/member/long_poll.c */
-    struct departed *departed;     /* group/worker/departed.c; NULL: no worker has left */
-    struct fair_share failures;    /* entries of group/consumer/failures/failures.h in all groups */
+    struct topic_growth *topic_growth; /* group/consumer/subscription/topic_growth.c */
+    struct long_polls *long_polls;     /* group/consumer/member/long_poll.c */
+    struct departed *departed;         /* group/worker/departed.c; NULL: no worker has left */
+    struct fair_share failures; /* entries of group/consumer/failures/failures.h in all groups */
     struct fair_share crash_shards;          /* the same for group/consumer/failures/strikes.h */
     struct fair_share shard_reports;         /* the same for group/consumer/target/loads.h */
     struct fair_share shard_waits;           /* the requests that topics/reclaim.c delays */
     struct retirement *retirement;           /* topics/retirement.c */
     struct unlisted_expiry *unlisted_expiry; /* topics/unlisted_expiry.c */
     struct shard_returns *shard_returns;     /* topics/shard_returns.c */
-    struct topic_growth *topic_growth;       /* topics/topic_growth.c */
     struct latest_lists *latest_lists;       /* topics/latest_lists.c */
     struct reclaim *reclaim;                 /* topics/reclaim.c */
     struct import_waits *import_waits;       /* gateway/import_waits.c */

@@ -3,6 +3,7 @@
 #include "rpc/kafka/schema.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/member/consumer_session.h"
+#include "server/core/group/consumer/subscription/topic_growth.h"
 #include "server/core/group/migration/migration.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/runtime.h"
@@ -10,7 +11,6 @@
 #include "server/core/request/response.h"
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/group_routes.h"
-#include "server/core/topics/topic_growth.h"
 
 /* Whether no other member holds any partition of the target. */
 static bool is_released(const struct group *group, const struct member *member)

@@ -266,7 +266,8 @@ def _reports_stale_by_itself(history, member, partition, until):
 def stale_report(history, violation):
     """After a cut heartbeat, a change of leader or a cancelled move, a KIP-848 client lists its
     partitions without those whose on_assign has not ended (kafka.md). Kafka takes that
-    for their release, and so does Roster if the list has all that the member is to keep. A move then fences the member."""
+    for their release, and so does Roster if the list has all that the member is to keep.
+    A move then fences the member."""
     if violation.rule not in (*KEPT, "lost"):
         return False
     if _consumer(history, violation).variant.protocol != KIP_848:

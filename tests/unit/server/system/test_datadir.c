@@ -88,7 +88,7 @@ Test(datadir, newer_format)
     cr_assert(open_as("c", 1));
     datadir_close(&datadir);
     write_file("format", "roster-data 99\nwhatever\n");
-    assert_rejected(open_as("c", 1), "written by a newer rosterd (format 99, this one reads 2)");
+    assert_rejected(open_as("c", 1), "written by a newer rosterd (format 99, this one reads 3)");
 }
 
 Test(datadir, strange_format)

@@ -10,11 +10,11 @@
 #include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/consumer/member/reconcile.h"
 #include "server/core/group/consumer/subscription/deleted_topic.h"
+#include "server/core/group/consumer/subscription/topic_growth.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/topic/lineage.h"
-#include "server/core/topics/topic_growth.h"
 
 /* ---- Reconciliation ---- */
 

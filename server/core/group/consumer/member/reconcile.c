@@ -108,7 +108,7 @@ struct reconcile_outcome reconcile(const struct reconcile_input *input, struct a
     /* The absence of a partition that the client has never reported is ambiguous: it may have been
      * released, or the response that assigns it may be yet to be processed. */
     struct range_set in_flight = range_set_and(arena, &released, &input->unacknowledged);
-    struct range_set kept = range_set_minus(arena, &input->owned, &surplus);
+    struct range_set kept = range_set_and(arena, &input->owned, &input->target);
     if (!has_released(input, &surplus) || is_report_stale(input, &kept, &in_flight)) {
         return revoke(input, &surplus, &in_flight, arena);
     }

@@ -1,4 +1,4 @@
-#include "server/core/topics/topic_growth.h"
+#include "server/core/group/consumer/subscription/topic_growth.h"
 
 #include <stdlib.h>
 #include <sys/queue.h>

@@ -4,8 +4,8 @@
  * makes it refresh them before they expire. So such a member gets a new partition only after
  * LIMIT_METADATA_CACHE_MS. Every node keeps the times as it applies the log, so they survive a
  * failover. */
-#ifndef SERVER_CORE_TOPICS_TOPIC_GROWTH_H
-#define SERVER_CORE_TOPICS_TOPIC_GROWTH_H
+#ifndef SERVER_CORE_GROUP_CONSUMER_SUBSCRIPTION_TOPIC_GROWTH_H
+#define SERVER_CORE_GROUP_CONSUMER_SUBSCRIPTION_TOPIC_GROWTH_H
 
 #include <stdint.h>
 

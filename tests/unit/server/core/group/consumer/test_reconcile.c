@@ -290,6 +290,7 @@ Test(reconcile, unacknowledged_partitions_stay_revoked_until_the_client_names_th
         .revoking = set_of("567"),
         .unacknowledged = set_of("2356"),
         .is_reported = true,
+        .reported = set_of("3"),
         .target_epoch = NEW,
         .is_free = is_free,
     };
@@ -297,6 +298,20 @@ Test(reconcile, unacknowledged_partitions_stay_revoked_until_the_client_names_th
     cr_assert(step(input, "123", "36").awaits_epoch_ack);
     input.is_revoked = true;
     expect(step(input, "123", "36"), CONSUMER_UNREVOKED, NEW, "36", "2");
+}
+
+Test(reconcile, a_list_that_lacks_a_kept_partition_releases_only_acknowledged_ones)
+{
+    struct reconcile_input input = {
+        .epoch = OLD,
+        .state = CONSUMER_STABLE,
+        .unacknowledged = set_of("23"),
+        .is_reported = true,
+        .target_epoch = NEW,
+        .is_free = is_free,
+    };
+    expect(step(input, "123", "3"), CONSUMER_UNREVOKED, OLD, "3", "12");
+    expect(step(input, "123", "23"), CONSUMER_STABLE, NEW, "23", "");
 }
 
 Test(reconcile, unsubscribing_frees_no_unacknowledged_partition_before_the_next_target)
@@ -308,6 +323,7 @@ Test(reconcile, unsubscribing_frees_no_unacknowledged_partition_before_the_next_
         .unacknowledged = set_of("2356"),
         .unsubscribed = set_of("12"),
         .is_reported = true,
+        .reported = set_of("3"),
         .target_epoch = OLD,
         .is_free = is_free,
     };
