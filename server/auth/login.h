@@ -99,8 +99,7 @@ struct login_grant login_grant_of_password(const struct user *user);
 enum login_validity {
     LOGIN_VALID,
     LOGIN_ENDED,            /* the user was deleted, or the token has expired */
-    LOGIN_PASSWORD_CHANGED, /* the grant's credential was removed or set, even to the same password
-                             */
+    LOGIN_PASSWORD_CHANGED, /* its credential was removed or set, even to the same password */
 };
 
 enum login_validity login_validity(const struct authenticator *auth,

@@ -304,8 +304,7 @@ bool sasl_session_sweep_is_due(const struct authenticator *auth)
     return first != NULL && first->revocations != user_revocations(driver_state(auth->driver));
 }
 
-/* An operator who deletes or changes his own user still gets the response, which has left by now.
- */
+/* An operator who revokes their own login still gets the response, which has left by now. */
 void sasl_session_sweep(struct authenticator *auth)
 {
     enum { CHECKS_PER_CLOSE = 100 };

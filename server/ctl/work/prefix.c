@@ -72,7 +72,7 @@ const char *prefix_advice(const struct prefix *prefix, struct span line)
     struct control_line bare = lines_parse_control(line, SPAN_EMPTY);
     if (is_valid(bare) && bare.word == CONTROL_OFFSET) {
         return "a line 'offset N' is only output; to save an offset, print '$ROSTER_CONTROL offset "
-               "N', and pass that variable through sudo, ssh or docker run";
+               "N', and pass that variable through sudo, ssh -tt or docker run";
     }
     if (ends_with_control(prefix, line)) {
         return "$ROSTER_CONTROL counts only at the start of a line; end other output with a "
