@@ -146,6 +146,7 @@ class Timeout(Cancelled):
         self.await_moved("roster")
 
     def test_listed_group_without_offsets_does_not_expire(self):
+        self.kafka.offsets[self.group] = {}
         member = self.run_in_roster(1, 2)
         self.begin("kafka", member, start_from="latest")
         denied = commit_error(TOPIC_DENIED, name="t", topic_id=self.kafka.topics["t"].id)
