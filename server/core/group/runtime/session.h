@@ -32,6 +32,8 @@ struct worker_session {
     struct range_set awaited;    /* to be released by revoke_due; the ranges are on the heap */
     uint64_t awaited_version;    /* the worker's version when [awaited] was computed */
     struct range_set ready;      /* incoming shards that it has prepared; on the heap */
+    /* A Bloom filter of the shards whose offsets its records in flight may change. */
+    uint8_t written[128];
 };
 
 /* What a member's client has sent and acknowledged so far. */

@@ -1,4 +1,6 @@
 /* Validates and proposes the offsets in a worker heartbeat, and the shards that it finishes. */
+#include <string.h>
+
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/batch.h"
@@ -101,11 +103,41 @@ static bool is_visible(const struct worker_heartbeat *hb, const struct topic *to
     return topic != NULL && authorize_allows(hb->c, hb->req, ACL_DESCRIBE, ACL_TOPIC, topic->name);
 }
 
-/* Whether an earlier record of the worker may still change its stored offsets. */
+/* Whether an earlier record of the worker may still change some of its stored offsets. */
 static bool has_record_in_flight(const struct worker_heartbeat *hb)
 {
     return batch_has_session(hb->runtime, hb->session) ||
            hb->session->consumer->worker->offsets_proposal > hb->c->applied;
+}
+
+/* The offset's bit in worker_session.written. */
+static size_t bit_of(const struct worker_session *worker, const struct record_worker_offset *offset)
+{
+    enum { TOPIC_STRIDE = 257 }; /* keeps the first shards of several topics apart */
+    return (offset->topic * TOPIC_STRIDE + offset->partition) % (8 * sizeof worker->written);
+}
+
+/* Whether an earlier record of the worker may still change the stored offset of this shard. The
+ * answer for all shards would make a busy worker rewrite every text that it repeats. */
+static bool may_be_in_flight(const struct worker_heartbeat *hb,
+                             const struct record_worker_offset *offset)
+{
+    const struct worker_session *worker = hb->session->consumer->worker;
+    size_t bit = bit_of(worker, offset);
+    return has_record_in_flight(hb) && (worker->written[bit / 8] & (1U << bit % 8)) != 0;
+}
+
+static void note_written(const struct worker_heartbeat *hb,
+                         const struct record_worker_heartbeat *record)
+{
+    struct worker_session *worker = hb->session->consumer->worker;
+    if (!has_record_in_flight(hb)) {
+        memset(worker->written, 0, sizeof worker->written);
+    }
+    for (int32_t i = 0; i < record->offsets_count; i++) {
+        size_t bit = bit_of(worker, &record->offsets[i]);
+        worker->written[bit / 8] |= (uint8_t)(1U << bit % 8);
+    }
 }
 
 /* The offset that a worker gets for [row], which may be NULL. */
@@ -139,7 +171,7 @@ static bool is_stored(const struct worker_heartbeat *hb,
                       const struct offset_row *row,
                       const struct record_worker_offset *progress)
 {
-    if (row == NULL || row->offset != progress->offset || has_record_in_flight(hb)) {
+    if (row == NULL || row->offset != progress->offset || may_be_in_flight(hb, progress)) {
         return false;
     }
     return span_compare(offset_row_metadata(row), progress->metadata) == 0 &&
@@ -382,6 +414,7 @@ void worker_offsets_collect(struct worker_heartbeat *hb, struct record_worker_he
     hb->writable_count = 0;
     collect_offsets(&collector);
     collect_marks(&collector);
+    note_written(hb, record);
 }
 
 /* How many of the heartbeat's offsets are for shards to which [member] may commit now. */
