@@ -85,10 +85,7 @@ class Descendants {
     if (!this.#tag) {
       return [];
     }
-    return readdirSync('/proc')
-      .map(Number)
-      .filter((pid) => Number.isInteger(pid) && pid !== this.#worker)
-      .filter((pid) => this.#includes(pid));
+    return listPids().filter((pid) => pid !== this.#worker && this.#includes(pid));
   }
 
   /** @param {number} pid */
@@ -99,6 +96,19 @@ class Descendants {
     }
     return stat[SESSION] === this.#session || this.#detachedSessions.has(Number(stat[SESSION]));
   }
+}
+
+// The ids of the sessions that have a living process.
+function livingSessions() {
+  // Node's permission model may hide /proc. No descendant can be found then.
+  if (!statIfAlive(process.pid) || !hasOwnProc()) {
+    return new Set();
+  }
+  return new Set(listPids().map((pid) => Number(statIfAlive(pid)?.[SESSION])));
+}
+
+function listPids() {
+  return readdirSync('/proc').map(Number).filter(Number.isInteger);
 }
 
 // The /proc of another PID namespace has other numbers.
@@ -125,4 +135,4 @@ function read(path) {
   }
 }
 
-module.exports = { Descendants };
+module.exports = { Descendants, livingSessions };

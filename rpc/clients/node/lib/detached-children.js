@@ -4,6 +4,7 @@
 // option in order to signal a whole process group, so such a child is still part of the work.
 
 const { subscribe, unsubscribe } = require('node:diagnostics_channel');
+const { livingSessions } = require('./descendants');
 
 const SPAWN_START = 'tracing:child_process.spawn:start';
 const SPAWN_END = 'tracing:child_process.spawn:end';
@@ -80,8 +81,14 @@ class DetachedChildren {
 
   // A daemon may get the same number later.
   #forgetEnded() {
-    for (const session of this.#leaderless) {
-      if (!hasProcessGroup(session)) {
+    const candidates = [...this.#leaderless].filter((session) => !hasProcessGroup(session));
+    if (candidates.length === 0) {
+      return;
+    }
+    // A tool such as `timeout` moves to another group of the session. Only /proc shows that.
+    const living = livingSessions();
+    for (const session of candidates) {
+      if (!living.has(session)) {
         this.#leaderless.delete(session);
         this.sessions.delete(session);
         this.#listener?.(session, false);

@@ -74,6 +74,7 @@ const TIMEOUT = { timeout: 120000 };
 test('a crash ends what the work has detached, and spares other sessions', TIMEOUT, async (t) => {
   const body = `
     pids.orphan = await leaveBehind('sleep 600 & echo $!');
+    pids.otherGroup = await leaveBehind("bash -c 'set -m; sleep 600 & echo $!'");
     pids.daemon = await leaveBehind("setsid sh -c 'echo $$; exec sleep 600' &");
     process.kill(process.pid, 'SIGHUP');
     [pids.successor] = await once(process, 'restarted');
