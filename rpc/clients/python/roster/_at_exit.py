@@ -1,6 +1,10 @@
 """Lets the workers that still run leave in order when the program returns or raises.
 
 Their threads are daemons, so the interpreter would end them with the last offsets unsent.
+
+The work may leave child processes behind, which must end before the shards move. They cannot be
+killed here, since other workers and later exit handlers may still need theirs. So an exiting worker
+releases no shard, and if any child is left, its watchdog leaves after the process has ended.
 """
 
 from __future__ import annotations
@@ -32,7 +36,7 @@ def leave_all() -> None:
     # A fork inherits this handler, but the workers stay in its parent.
     running = [worker for worker in workers if worker._started_pid == os.getpid()]
     for worker in running:
-        worker._leave()
+        worker._leave_at_exit()
     deadline = now() + EXIT_TIMEOUT_S
     for worker in running:
         if not worker._await_end(max(deadline - now(), 0)):

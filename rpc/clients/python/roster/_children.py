@@ -89,10 +89,10 @@ def multiprocessing_pids() -> Iterator[int]:
             yield child.pid
 
 
-def kill_tagged(tag: int) -> None:
+def kill_tagged(tag: int, spared: int | None = None) -> None:
     """Kills all other processes with the tag, and waits until they have exited."""
     # A process may fork before it is killed, so search until none is left.
-    while pids := find_tagged(tag):
+    while pids := [pid for pid in find_tagged(tag) if pid != spared]:
         kill(pids)
 
 

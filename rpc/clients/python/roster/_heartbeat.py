@@ -47,6 +47,8 @@ def build(member: Member, sent_at: float, wait_s: float, deferred: set[str]) -> 
     released = {
         shard_id: epoch for shard_id, epoch in member.release.items() if shard_id not in held
     }
+    if member.history.is_exiting:
+        released = {}  # A child process may still work on them. The DELETE frees them.
     finished = [shard for shard in shards if shard.is_finished and shard.id not in held]
     for shard in finished:
         shard.finish_seq = member.sent_seq

@@ -65,6 +65,7 @@ class History:
     has_failed: bool = False
     has_succeeded: bool = False
     has_warned_of_threads: bool = False
+    is_exiting: bool = False  # The program ends without close(): see _at_exit.py.
     last_error: BaseException | None = None
     former_cluster: str | None = None  # the last one on which the group had offsets
     unsynced_topics: set[str] = dataclasses.field(default_factory=set)  # in their first sync
@@ -224,11 +225,23 @@ class Member:
             self.commit_last_offsets()
         finally:
             self.events.revoked(list(self.shards))
-            # The watchdog deletes the member, as it does after a crash.
-            has_left = self.watchdog.close(max(self.lease.end - now(), BACKOFF_S))
+            self.leave_group()
         with self.lock:
             self.note_ownership()
             self.changed.wait_for(lambda: not self.warmup.incoming)
+
+    def leave_group(self) -> None:
+        """The watchdog deletes the member, as it does after a crash."""
+        if self.history.is_exiting and self.watchdog.has_children_to_kill():
+            with self.lock:
+                self.update_watchdog()
+                self.watchdog.update(leaves_at_exit=True)
+            queued_log.info(
+                "stopped, and leaves the group %s when the child processes have been killed",
+                self.config.group,
+            )
+            return
+        has_left = self.watchdog.close(max(self.lease.end - now(), BACKOFF_S))
         if self.acked_seq and has_left:
             queued_log.info("left the group %s", self.config.group)
         elif self.acked_seq:
@@ -699,3 +712,7 @@ class Member:
             addresses=self.transport.addresses(),
             credentials=self.transport.credentials.settings,
         )
+        # An exit can outlast the lease. After an earlier expiry, a kill would protect nothing.
+        may_kill = not self.events.on_lease_expired
+        if self.history.is_exiting and may_kill and not self.lease.has_expired():
+            self.watchdog.update(children_deadline=self.lease.end)

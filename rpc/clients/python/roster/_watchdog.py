@@ -5,11 +5,13 @@ The watchdog prints GREETING when it is ready. After that, each line of its pipe
 with the fields that have changed:
 
     deadline                    when to kill, by now(); 0 is never
+    children_deadline           without a deadline, when to kill only the worker's descendants
     running                     the shards to name after a kill
     has_too_many_threads        whether to name that as a cause, too
     nodes, credentials          for the DELETE
     addresses                   the last answer for each node's name, in case DNS fails
     has_left                    the work has stopped in order
+    leaves_at_exit              likewise, but the descendants must be killed after the worker's exit
 """
 
 from __future__ import annotations
@@ -211,6 +213,9 @@ class Watchdog(threading.Thread):
             line = line[written:]
         self.sent.update(changes)
 
+    def has_children_to_kill(self) -> bool:
+        return bool(_children.find_tagged(self.tag))
+
     def close(self, wait_s: float) -> bool:
         """Returns whether the watchdog has deleted the member within `wait_s`."""
         self.is_closed = True
@@ -226,7 +231,7 @@ def supervise(worker: int, tag: int, state: Json) -> str | None:
     cause = "crash"
     unread = b""
     while "has_left" not in state:
-        deadline = state.get("deadline", 0)
+        deadline = state.get("deadline") or state.get("children_deadline", 0)
         # The clock is read before the pipe. If this process stalls, it then sees any later
         # deadline before it kills for an old one.
         left = deadline - now()
@@ -236,10 +241,13 @@ def supervise(worker: int, tag: int, state: Json) -> str | None:
             data = os.read(STDIN, 65536)
             if not data:  # The worker has exited.
                 _children.kill_tagged(tag)
-                return cause
+                return None if "leaves_at_exit" in state else cause
             *lines, unread = (unread + data).split(b"\n")
             for line in lines:
                 state.update(json.loads(line))
+        elif left <= 0 and not state["deadline"]:
+            state["children_deadline"] = 0
+            _children.kill_tagged(tag, spared=worker)
         elif left <= 0:
             state["deadline"] = 0
             if worker == 1:

@@ -166,7 +166,8 @@ class Worker:
         """Works in the background until `close`. It installs no signal handler.
 
         If the program returns or raises before `close`, the worker leaves at the exit. It does not
-        drain then, and waits for the work for at most 10 seconds.
+        drain then, and waits for the work for at most 10 seconds. Child processes that still run
+        are killed before the shards move.
 
         Raises:
             RuntimeError: The worker is running.
@@ -346,6 +347,10 @@ class Worker:
         if not self._warn_if_forked():
             self._stopping.set()
             self._member.leave()
+
+    def _leave_at_exit(self) -> None:
+        self._history.is_exiting = True
+        self._leave()
 
     def _await_end(self, timeout_s: float) -> bool:
         """Returns whether the worker has ended within this time."""

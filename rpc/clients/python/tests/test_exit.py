@@ -1,14 +1,20 @@
 """A program that calls start(), and ends without close()."""
 
+import contextlib
+import os
+import signal
 import subprocess
 import sys
+from subprocess import PIPE
 
 import pytest
-from support import LONG_S, Holder, new_worker
+from support import GROUP, LONG_S, Holder, new_worker, wait_until
+
+from roster._children import is_alive
 
 # The work saves again when it is told to stop, so only an orderly leave stores the offset 11.
 PROGRAM = """
-import atexit, os, sys, threading, time, roster
+import atexit, os, subprocess, sys, threading, time, roster
 
 is_working = threading.Event()
 is_open = threading.Event()
@@ -26,10 +32,10 @@ def hang(shard):
     is_working.set()
     time.sleep(3600)
 
-def start(work):
+def start(work, session_timeout=300):
     client = roster.Client(sys.argv[1])
     worker = roster.Worker(
-        client, "night crew", ["bots"], work, session_timeout=300, drain_timeout=3600
+        client, "night crew", ["bots"], work, session_timeout=session_timeout, drain_timeout=3600
     )
     worker.start()
     is_working.wait()
@@ -43,7 +49,7 @@ def run(node):
 
     def run(end):
         command = [sys.executable, "-c", PROGRAM + end, node.workers]
-        return subprocess.run(command, stderr=subprocess.PIPE, text=True, timeout=LONG_S)
+        return subprocess.run(command, stderr=PIPE, text=True, timeout=LONG_S)
 
     return run
 
@@ -92,3 +98,54 @@ assert worker.shards()
     result = run(end)
     assert (result.returncode, result.stderr) == (0, "")
     assert next_offset(node) == 11
+
+
+# Its last exit handler runs after the library's, and waits until the input is closed.
+WITH_TOOL = """
+def with_tool(shard):
+    print(subprocess.Popen(["sleep", "3600"]).pid, flush=True)
+    work(shard)
+    while not shard.member.release:  # The heartbeat with the last offset could then release it.
+        time.sleep(0.01)
+    shard.save(12)
+
+def linger():
+    print("stopped", flush=True)
+    sys.stdin.read()
+
+atexit.register(linger)
+start(with_tool, session_timeout=float(sys.argv[2]))
+sys.exit(3)
+"""
+
+
+@contextlib.contextmanager
+def exiting_with_tool(node, session_s):
+    """Yields the program, whose worker has stopped, and the pid of the tool that it has left."""
+    node.client.create_shards("bots", ["alice"])
+    command = [sys.executable, "-c", PROGRAM + WITH_TOOL, node.workers, str(session_s)]
+    with subprocess.Popen(command, stdin=PIPE, stdout=PIPE, stderr=PIPE, text=True) as program:
+        tool = int(program.stdout.readline())
+        try:
+            assert program.stdout.readline() == "stopped\n"
+            yield program, tool
+        finally:
+            if is_alive(tool):
+                os.kill(tool, signal.SIGKILL)
+
+
+def test_a_tool_that_the_work_has_left_ends_before_its_shard_is_free(node):
+    with exiting_with_tool(node, LONG_S) as (program, tool):
+        assert is_alive(tool), "an exit handler may still need a child"
+        assert next(node.client.watch(GROUP)), "the shard is neither released nor left"
+        program.stdin.close()
+        assert next_offset(node) == 12
+        assert not is_alive(tool)
+        assert (program.wait(), program.stderr.read()) == (3, "")
+
+
+def test_an_exit_that_outlasts_the_lease_ends_only_the_tool(node):
+    with exiting_with_tool(node, session_s=10) as (program, tool):
+        wait_until(lambda: not is_alive(tool))
+        program.stdin.close()
+        assert (program.wait(), program.stderr.read()) == (3, "")
