@@ -20,6 +20,7 @@ from ._client import Client
 from ._errors import NotOwnerError
 from ._events import Events, ShardsCallback, WarmupCallback
 from ._execution import is_async
+from ._executor import DaemonExecutor
 from ._hold import Hold, MemberHold
 from ._hosting import host
 from ._log_queue import queued_log
@@ -418,6 +419,7 @@ class Worker:
 
     async def _run_with_own_loop(self) -> None:
         loop = asyncio.get_running_loop()
+        loop.set_default_executor(DaemonExecutor())
         self._events.loop = loop
         ended = asyncio.Event()
 
@@ -427,7 +429,7 @@ class Worker:
             finally:
                 loop.call_soon_threadsafe(ended.set)
 
-        spawn("sessions", run)  # Unlike a thread of to_thread(), it does not block an exit.
+        spawn("sessions", run)  # With to_thread(), it would occupy a thread that the work needs.
         await ended.wait()
 
     def _run_sessions(self) -> None:

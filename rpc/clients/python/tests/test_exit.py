@@ -100,6 +100,43 @@ assert worker.shards()
     assert next_offset(node) == 11
 
 
+@pytest.mark.parametrize("work", ["loop_in_thread", "save_in_thread"])
+def test_async_work_can_use_threads_until_it_has_stopped(node, run, work):
+    end = """
+import asyncio
+
+async def loop_in_thread(shard):
+    def loop():
+        is_working.set()
+        while shard.is_mine():
+            time.sleep(0.01)
+
+    await asyncio.to_thread(loop)
+    shard.save(11)
+
+async def save_in_thread(shard):
+    is_working.set()
+    await shard.sleep(3600)
+    await asyncio.to_thread(shard.save, 11)
+"""
+    result = run(f"{end}\nstart({work})")
+    assert (result.returncode, result.stderr) == (0, "")
+    assert next_offset(node) == 11
+
+
+def test_a_call_that_hangs_in_a_thread_does_not_prevent_the_exit(run):
+    end = """
+import asyncio
+
+async def hang_in_thread(shard):
+    await asyncio.to_thread(hang, shard)
+
+roster._at_exit.EXIT_TIMEOUT_S = 0.1
+start(hang_in_thread)
+"""
+    assert "has not left within 0.1 s" in run(end).stderr
+
+
 # Its last exit handler runs after the library's, and waits until the input is closed.
 WITH_TOOL = """
 def with_tool(shard):
