@@ -32,7 +32,10 @@ static enum ctl_status wait_for_lease(struct ctl *ctl,
 {
     char *path = client_path("/v1/groups/", group, "");
     bool is_done = false;
-    ctl_error("waiting until member %s has stopped or its lease has expired", name);
+    ctl_error(
+        "waiting until member %s has stopped or its lease has expired, which takes up to one "
+        "session timeout; for a member that is known to be dead, --force does not wait",
+        name);
     while (!is_done && !time_limit_has_passed()) {
         json_t *response;
         usleep(POLL_MS * 1000);
