@@ -51,6 +51,7 @@ add_library(admin STATIC
     kafka_offsets.c
     probes.c
     web.c
+    web_files.c
     health/report.c
     metrics/family_groups.c
     metrics/family_kafka.c
@@ -107,10 +108,3 @@ add_library(admin STATIC
     routes/users.c
     routes/worst_first.c)
 target_link_libraries(admin PUBLIC health backup http gateway)
-embed(admin openapi_file ${PROJECT_SOURCE_DIR}/docs/openapi.json)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS web_files.def)
-file(STRINGS web_files.def rows REGEX "^WEB_FILE")
-foreach(row IN LISTS rows)
-    string(REGEX MATCH "\"([^\"]+)\".* ([a-z_]+)" found ${row})
-    embed(admin ${CMAKE_MATCH_2} ${CMAKE_CURRENT_SOURCE_DIR}/web/${CMAKE_MATCH_1})
-endforeach()

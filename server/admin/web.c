@@ -1,6 +1,7 @@
-/* GET / and /web/{file}: the web page. The build makes its files (web/) a part of the program. */
+/* GET / and /web/{file}: the web page. */
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
+#include "server/admin/web_files.h"
 #include "server/http/exchange.h"
 #include "server/http/respond.h"
 
@@ -13,36 +14,18 @@ static const char policy[] =
     "form-action 'none'; frame-ancestors 'none'; "
     "require-trusted-types-for 'script'; trusted-types 'none'";
 
-#define WEB_FILE(name, type, bytes)     \
-    extern const unsigned char bytes[]; \
-    extern const unsigned long bytes##_len;
-#include "server/admin/web_files.def"
-#undef WEB_FILE
-
-static const struct {
-    const char *name;
-    const char *type;
-    const unsigned char *bytes;
-    const unsigned long *len;
-} files[] = {
-#define WEB_FILE(name, type, bytes) {name, type "; charset=utf-8", bytes, &bytes##_len},
-#include "server/admin/web_files.def"
-#undef WEB_FILE
-};
-
 void web_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
     struct span name =
         span_is_null(exchange->parts[0]) ? SPAN_LITERAL("index.html") : exchange->parts[0];
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
-        if (span_equal(name, span_from_cstr(files[i].name))) {
-            exchange->policy = policy;
-            respond_text(exchange, 200, files[i].type, span_of(files[i].bytes, *files[i].len));
-            return;
-        }
+    const struct web_file *file = web_files_find(name);
+    if (file == NULL) {
+        respond_error(exchange, 404, KAFKA_INVALID_REQUEST, "File not found. The web UI is at /.");
+        return;
     }
-    respond_error(exchange, 404, KAFKA_INVALID_REQUEST, "File not found. The web UI is at /.");
+    exchange->policy = policy;
+    respond_text(exchange, 200, file->type, span_from_cstr((const char *)file->text));
 }
 
 /* GET /logout. A browser keeps the credentials of its last request that has succeeded, and the page
@@ -54,13 +37,9 @@ void web_logout_respond(struct exchange *exchange, const void *response)
                  SPAN_LITERAL("To log out, press \"Log out\" in the web UI.\n"));
 }
 
-/* Made by the build (http/embed.cmake). */
-extern const unsigned char openapi_file[];
-extern const unsigned long openapi_file_len;
-
 /* GET /openapi.json: docs/openapi.json as this build has it. */
 void openapi_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
-    respond_text(exchange, 200, "application/json", span_of(openapi_file, openapi_file_len));
+    respond_text(exchange, 200, "application/json", web_files_openapi());
 }

@@ -36,12 +36,3 @@ add_library(http STATIC
     json/json_writer.c
     json/page.c)
 target_link_libraries(http PUBLIC http_request_parser auth server tls yyjson_library PkgConfig::PCRE2)
-
-# Makes a file a part of the target, as the bytes NAME[] and their number NAME_len.
-function(embed target name file)
-    set(script ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/embed.cmake)
-    add_custom_command(OUTPUT ${name}.c
-        COMMAND ${CMAKE_COMMAND} -DIN=${file} -DNAME=${name} -P ${script}
-        DEPENDS ${file} ${script})
-    target_sources(${target} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${name}.c)
-endfunction()

@@ -9,5 +9,4 @@ add_library(workers STATIC
     owner.c
     watch.c
     workers.c)
-embed(workers description_file ${PROJECT_SOURCE_DIR}/docs/workers.openapi.json)
 target_link_libraries(workers PUBLIC admin)

@@ -126,15 +126,12 @@ void workers_leaderz_respond(struct exchange *exchange, const void *response)
     respond_text(exchange, leads ? 200 : 503, "text/plain; charset=utf-8", span_from_cstr(text));
 }
 
-/* GET /openapi.json: the embedded copy of docs/workers.openapi.json. */
-
-/* Made by the build (http/embed.cmake). */
-extern const unsigned char description_file[];
-extern const unsigned long description_file_len;
-
+/* GET /openapi.json. For ccache, this names __TIME__: see admin/web_files.c. */
 void workers_openapi_respond(struct exchange *exchange, const void *response)
 {
+    static const uint8_t description[] = {
+#embed "../../docs/workers.openapi.json"
+    };
     (void)response;
-    respond_text(exchange, 200, "application/json",
-                 span_of(description_file, description_file_len));
+    respond_text(exchange, 200, "application/json", span_of(description, sizeof description));
 }

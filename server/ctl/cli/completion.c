@@ -152,19 +152,32 @@ void completion_print(int argc, char **argv)
     }
 }
 
+/* For ccache, this names __TIME__: see admin/web_files.c. */
+static const uint8_t bash_script[] = {
+#embed "../shells/rosterctl"
+};
+static const uint8_t zsh_script[] = {
+#embed "../shells/_rosterctl"
+};
+static const uint8_t fish_script[] = {
+#embed "../shells/rosterctl.fish"
+};
+
 enum ctl_status completion_run(struct ctl *ctl, int argc, char **argv)
 {
-    static const struct {
+    const struct {
         const char *shell;
-        const char *text;
+        struct span text;
     } scripts[] = {
-#include "server/ctl/completion_scripts.inc"
+        {"bash", span_of(bash_script, sizeof bash_script)},
+        {"zsh", span_of(zsh_script, sizeof zsh_script)},
+        {"fish", span_of(fish_script, sizeof fish_script)},
     };
     (void)ctl;
     (void)argc;
     for (size_t i = 0; i < sizeof scripts / sizeof scripts[0]; i++) {
         if (strcmp(argv[0], scripts[i].shell) == 0) {
-            terminal_print_document(stdout, span_from_cstr(scripts[i].text));
+            terminal_print_document(stdout, scripts[i].text);
             return CTL_OK;
         }
     }
