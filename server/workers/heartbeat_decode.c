@@ -301,7 +301,6 @@ static bool read_failures(struct exchange *exchange,
             .owner_epoch = yyjson_get_sint(epoch),
             .count = (int32_t)min(number, INT32_MAX),
             .error = copy_optional_text(exchange, error),
-            .has_obsolete_prefix = yyjson_is_true(body_field(items.value, "obsolete_prefix")),
         };
     }
     return end_items(&items, "failures",

@@ -203,14 +203,6 @@ static void await_heartbeat(struct check *check, const struct member *member)
     }
 }
 
-static void check_prefix(struct check *check, const struct member *member)
-{
-    if (member_view_session(check->slot, member).has_obsolete_prefix) {
-        check->findings[FINDING_OBSOLETE_PREFIX].count++;
-        check_name_member(check, FINDING_OBSOLETE_PREFIX, member->id);
-    }
-}
-
 static void report_awaited(struct check *check, const struct member *member)
 {
     struct finding *finding = &check->findings[FINDING_REBALANCE_STUCK];
@@ -254,7 +246,6 @@ static void check_worker(struct check *check, const struct member *member)
 {
     if (!member->consumer->is_away) {
         await_heartbeat(check, member);
-        check_prefix(check, member);
     } else if (consumer_target_of(member).count > 0) {
         /* Shards are reserved for it. If they are reported as unowned, it is the reason. */
         check_name_member(check, FINDING_UNOWNED, member->id);

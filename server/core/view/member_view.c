@@ -22,7 +22,6 @@ struct session_view member_view_session(const struct group_slot *slot, const str
         view.is_inherited = session->consumer->is_inherited;
         view.began_ms = session->consumer->began_ms;
         view.heard_ms = session->consumer->heard_ms;
-        view.has_obsolete_prefix = session->consumer->has_obsolete_prefix;
     }
     return view;
 }

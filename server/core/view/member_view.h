@@ -16,10 +16,9 @@ struct session_view {
     bool has_rejoined; /* its JoinGroup waits for the rebalance of a classic group */
 
     /* Only in a consumer group. */
-    bool is_inherited;        /* it joined under an earlier leader */
-    int64_t began_ms;         /* when it joined, or this leader loaded the group */
-    int64_t heard_ms;         /* when the client last renewed it; -1: not under this leader */
-    bool has_obsolete_prefix; /* a command of this worker prints control lines without effect */
+    bool is_inherited; /* it joined under an earlier leader */
+    int64_t began_ms;  /* when it joined, or this leader loaded the group */
+    int64_t heard_ms;  /* when the client last renewed it; -1: not under this leader */
 };
 struct session_view member_view_session(const struct group_slot *slot, const struct member *member);
 

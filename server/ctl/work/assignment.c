@@ -114,21 +114,6 @@ static json_t *offset_to_json(const struct work_task *task)
                      (json_int_t)task->offset, "timestamp_ms", time, "text", text, "kind", kind);
 }
 
-/* Returns NULL if there is nothing to report. */
-static json_t *failures_to_json(struct work_task *task)
-{
-    json_t *failures = failures_report(&task->failures, task->owner_epoch);
-    if (!prefix_is_obsolete(&task->prefix)) {
-        return failures;
-    }
-    /* A node of release 0.1 ignores an unknown field here, but rejects one of the heartbeat. */
-    if (failures == NULL) {
-        failures = json_pack("{sI si}", "owner_epoch", (json_int_t)task->owner_epoch, "count", 0);
-    }
-    json_object_set_new(failures, "obsolete_prefix", json_true());
-    return failures;
-}
-
 static size_t report(struct work_task *task, json_t *heartbeat)
 {
     size_t bytes = 0;
@@ -149,7 +134,7 @@ static size_t report(struct work_task *task, json_t *heartbeat)
     if (is_to_finish(task)) {
         bytes += put(heartbeat, "finished", task, json_integer(task->owner_epoch));
     }
-    json_t *failures = failures_to_json(task);
+    json_t *failures = failures_report(&task->failures, task->owner_epoch);
     if (failures != NULL) {
         bytes += put(heartbeat, "failures", task, failures);
     }

@@ -4,10 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "rpc/base/minmax.h"
+#include "server/ctl/work/lines.h"
 #include "server/system/entropy.h"
-
-#define OBSOLETE_PREFIX "roster::"
 
 void prefix_renew(struct prefix *prefix)
 {
@@ -20,31 +18,6 @@ void prefix_renew(struct prefix *prefix)
 static bool is_valid(struct control_line control)
 {
     return control.word != CONTROL_NONE && control.error == NULL;
-}
-
-static enum prefix_use use_of(struct control_line control)
-{
-    if (!is_valid(control)) {
-        return PREFIX_UNUSED;
-    }
-    bool is_position = control.word == CONTROL_OFFSET || control.word == CONTROL_CURSOR ||
-                       control.word == CONTROL_FINISH;
-    return is_position ? PREFIX_FOR_POSITION : PREFIX_FOR_STATUS;
-}
-
-static struct control_line parse_obsolete(struct span line)
-{
-    return lines_parse_control(line, SPAN_LITERAL(OBSOLETE_PREFIX));
-}
-
-struct control_line prefix_read_line(struct prefix *prefix, struct span line)
-{
-    struct control_line control = lines_parse_control(line, span_from_cstr(prefix->text));
-    enum prefix_use use = use_of(control);
-    enum prefix_use obsolete_use = use_of(parse_obsolete(line));
-    prefix->use = max(prefix->use, use);
-    prefix->obsolete_use = max(prefix->obsolete_use, obsolete_use);
-    return control;
 }
 
 /* Whether a valid control line follows other text, such as a progress bar. */
@@ -64,7 +37,7 @@ const char *prefix_advice(const struct prefix *prefix, struct span line)
     if (line.len == 0) {
         return NULL;
     }
-    if (is_valid(parse_obsolete(line))) {
+    if (is_valid(lines_parse_control(line, SPAN_LITERAL("roster::")))) {
         return "a line that begins with 'roster::' is only output; begin it with the value of "
                "ROSTER_CONTROL and a space, as in '$ROSTER_CONTROL offset N'";
     }

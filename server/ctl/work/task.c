@@ -244,9 +244,8 @@ static bool store_control(struct work_task *task, struct span line, struct contr
 static void hint_at_prefix(const struct work_task *task, struct span line)
 {
     struct worker *worker = task->worker;
-    /* A cron job saves no offsets, so only the obsolete prefix can be a mistake. */
-    bool may_be_mistake = worker->options.schedule == NULL || prefix_is_obsolete(&task->prefix);
-    if (worker->has_hinted_prefix || !may_be_mistake) {
+    bool saves_offsets = worker->options.schedule == NULL; /* a cron job does not */
+    if (worker->has_hinted_prefix || !saves_offsets) {
         return;
     }
     const char *advice = prefix_advice(&task->prefix, line);
@@ -260,7 +259,7 @@ static void hint_at_prefix(const struct work_task *task, struct span line)
 /* Takes the beginning of a line of standard output. Returns false if it is to be forwarded. */
 static bool handle_control(struct work_task *task, struct span line, enum line_part part)
 {
-    struct control_line control = prefix_read_line(&task->prefix, line);
+    struct control_line control = lines_parse_control(line, span_from_cstr(task->prefix.text));
     if (control.word == CONTROL_NONE) {
         hint_at_prefix(task, line);
         return false;

@@ -133,10 +133,10 @@ class Streams(fixtures.WorkTest):
         worker = self.work("""env -i /bin/sh -c 'echo "$ROSTER_CONTROL offset 17"'""")
         worker.wait_log("pass that variable through sudo")
 
-    def test_the_obsolete_prefix_is_reported_if_only_the_status_has_the_right_one(self):
-        self.work("echo $ROSTER_CONTROL alive; echo roster::offset 17; exit 1")
-        report = self.await_heartbeat_with("failures")["failures"][SHARD]
-        self.assertIs(report["obsolete_prefix"], True)
+    def test_a_command_with_a_fixed_prefix_gets_a_hint(self):
+        worker = self.work("echo roster::offset 17; " + FOREVER)
+        worker.wait_log("begin it with the value of ROSTER_CONTROL")
+        self.assertEqual(self.heartbeats_with("failures"), [])
 
     def test_an_unknown_word_or_a_malformed_report_is_logged_and_the_command_goes_on(self):
         lines = ["ofset 5", "lag many", "finish later"]

@@ -3,13 +3,11 @@
 Tests the limits LIMIT_FAILURE_ERROR_BYTES and LIMIT_PROCESS_BYTES.
 """
 
-import json
 import signal
 
 from tests.harness import http_api, worker_api
 from tests.harness.metrics import Metrics
 from tests.harness.programs import rosterctl
-from tests.integration.work.fixtures import Worker
 
 
 def failures(member, count, error="not found"):
@@ -52,29 +50,6 @@ class FailureReports(worker_api.Case):
         other = worker_api.Member(self.cluster)
         self.assert_rejected(other.send(process="x" * 256), 400, "process")
         other.send_heartbeat(process="x" * 255)
-
-    def test_the_doctor_reports_a_command_with_the_obsolete_prefix_until_it_is_fixed(self):
-        def diagnose():
-            return rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "doctor")
-
-        self.begin(shards=1)
-        script = (
-            "until [ -e $T/fixed ]; do echo roster::offset 17; sleep 0.1; done; "
-            "while echo $ROSTER_CONTROL offset 18; do sleep 0.1; done"
-        )
-        worker = Worker(self.cluster.directory, self.cluster.workers(1), script, "--name=old")
-        self.addCleanup(worker.wait)
-        self.addCleanup(worker.signal, signal.SIGTERM)
-        self.wait(lambda: "obsolete_prefix" in diagnose().stdout, 20, "no finding")
-        report = diagnose()
-        self.assertEqual(report.returncode, 1)
-        self.assertRegex(report.stdout, r"(?s)group g: .*\bold\b.*\$ROSTER_CONTROL offset 17")
-        self.assertRegex(worker.log(), r"prefix_missing .*'\$ROSTER_CONTROL offset N'")
-        self.assertEqual(json.loads(self.show("export"))["offsets"], [])
-
-        (worker.traces / "fixed").touch()
-        self.wait(lambda: "obsolete_prefix" not in diagnose().stdout, 20, "the finding stays")
-        self.assertEqual(self.show("export"), "jobs,0,18\n")
 
     def test_failing_work_moves_after_its_release(self):
         one = worker_api.Member(self.begin(shards=1), process="bad:1")

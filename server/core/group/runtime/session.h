@@ -69,7 +69,6 @@ struct consumer_session {
     bool had_shards;             /* at heard_ms */
     bool is_revoke_extended;     /* the rebalance limiter extends revoke_due only once */
     bool awaits_first_response;  /* this member id has had no response, so it holds no lease */
-    bool has_obsolete_prefix;    /* as the worker has reported in its last heartbeat */
     bool was_silent;             /* in its last heartbeat; see consumer_report_is_overdue() */
     int32_t uncertain_epoch;     /* the member epoch, if the client may never have received the
                                   * partitions that it must revoke in it; else 0 */

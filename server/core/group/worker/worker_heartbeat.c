@@ -216,7 +216,6 @@ static void report_loads(const struct worker_heartbeat *hb)
 /* Ignores failures of shards that the worker does not hold under the given owner epoch. */
 static void report_failures(const struct worker_heartbeat *hb)
 {
-    bool has_obsolete_prefix = false;
     for (int32_t i = 0; i < hb->request->failures_count; i++) {
         const struct worker_failure *item = &hb->request->failures[i];
         struct shard_id id = shard_id_read(hb->c->state, item->shard);
@@ -229,10 +228,8 @@ static void report_failures(const struct worker_heartbeat *hb)
                 .error = item->error,
             };
             failures_report(hb->c, hb->runtime, &report);
-            has_obsolete_prefix |= item->has_obsolete_prefix;
         }
     }
-    hb->session->consumer->has_obsolete_prefix = has_obsolete_prefix;
 }
 
 /* Proposes the heartbeat's changes, or makes it wait for the next batch. Returns false if nothing

@@ -177,7 +177,7 @@ static void report_symptom(struct worker_heartbeat_request *request,
             break;
         case STREAM_FAILURE:
             request->failures[request->failures_count++] = (struct worker_failure){
-                shard, work->epoch, is_idle ? FAILURES : 0, SPAN_LITERAL("throttled"), false};
+                shard, work->epoch, is_idle ? FAILURES : 0, SPAN_LITERAL("throttled")};
             break;
         default:
             break;

@@ -226,7 +226,7 @@ static void report(struct sim *sim, struct worker *worker, struct worker_heartbe
             if (worker->number % 4 == 0) {
                 int32_t count = sim->stage == STAGE_CHAOS ? LIMIT_FAILURE_ATTEMPTS : 0;
                 request->failures[request->failures_count++] = (struct worker_failure){
-                    worker_set_shard(s), owned_shard->epoch, count, SPAN_LITERAL("failed"), false};
+                    worker_set_shard(s), owned_shard->epoch, count, SPAN_LITERAL("failed")};
             }
             bool may_stop = sim->stage == STAGE_CHAOS && owned_shard->stop_ms != HANGS_MS;
             bool gives_back = may_stop && rng_per_mille(&sim->rng, 20);

@@ -146,7 +146,7 @@ static void report_failures(int worker, struct worker_heartbeat_request *request
     for (int32_t i = 0; i < FIXTURE_SHARDS && count > 0; i++) {
         if (fixture.owner[i] == worker) {
             failures[request->failures_count++] = (struct worker_failure){
-                numbered("t/s", i), fixture.owner_epoch[i], count, SPAN_LITERAL("failed"), false};
+                numbered("t/s", i), fixture.owner_epoch[i], count, SPAN_LITERAL("failed")};
         }
     }
 }
