@@ -125,6 +125,21 @@ static void write_rejected(struct exchange *exchange,
     }
 }
 
+/* A reason has a code if a client acts on it. Its wording is no interface. */
+static void write_rejected_codes(struct exchange *exchange,
+                                 const struct worker_heartbeat_response *response)
+{
+    struct buf *out = &exchange->text;
+    json_writer_set_object(out, "rejected_codes");
+    for (int32_t i = 0; i < response->rejected_count; i++) {
+        if (response->rejected[i].is_clock_ahead) {
+            begin_item(exchange, response->rejected[i].shard, 0);
+            json_writer_text(out, SPAN_LITERAL("clock_ahead"));
+        }
+    }
+    json_writer_end_object(out);
+}
+
 /* [slot] is NULL if the group has been deleted meanwhile, here and in the next function. */
 static void write_stall_threshold(struct exchange *exchange, const struct group_slot *slot)
 {
@@ -198,5 +213,6 @@ void heartbeat_encode(struct exchange *exchange,
         write_rejected(exchange, request->rejected, request->rejected_count);
         write_rejected(exchange, response->rejected, response->rejected_count);
         json_writer_end_object(out);
+        write_rejected_codes(exchange, response);
     }
 }

@@ -234,15 +234,24 @@ static void drop_offset(struct work_task *task, const char *reason)
     task->worker->has_lost_offset |= task->worker->is_stopping;
 }
 
-/* The text is that of core/group/worker/worker_offsets.c. */
-static bool is_clock_rejected(const json_t *error)
+static const json_t *commit_error(const struct work_task *task, const json_t *response)
 {
-    const char *prefix = "The worker's clock";
-    return json_is_string(error) && strncmp(json_string_value(error), prefix, strlen(prefix)) == 0;
+    if (task->sent == task->saved) {
+        return NULL;
+    }
+    return json_object_get(json_object_get(response, "rejected"), task->shard);
 }
 
-static void handle_commit_result(struct work_task *task, const json_t *error)
+static bool is_clock_rejected(const struct work_task *task, const json_t *response)
 {
+    const json_t *code = json_object_get(json_object_get(response, "rejected_codes"), task->shard);
+    return json_is_string(code) && strcmp(json_string_value(code), "clock_ahead") == 0;
+}
+
+/* [response] is NULL if it has no rejections. */
+static void handle_commit_result(struct work_task *task, const json_t *response)
+{
+    const json_t *error = commit_error(task, response);
     struct log_sentence reason;
     /* A heartbeat whose response was lost may have committed and released. Its retry is rejected.
      * Version 0 is sent after the lease has ended, when a rejection may mean a lost shard. */
@@ -265,7 +274,7 @@ static void handle_commit_result(struct work_task *task, const json_t *error)
     bool may_drop_text = task->worker->options.schedule != NULL && task->releases == 0;
     bool may_run_again = is_assigned(task) && !task->worker->is_stopping;
     bool is_text_too_long = (int64_t)task->metadata.len > task->worker->text_max_bytes;
-    if (is_clock_rejected(error)) {
+    if (is_clock_rejected(task, response)) {
         log_limited(&error_log, LOG_LEVEL_ERROR, "run_rejected shard=%s reason=\"%s\"", task->shard,
                     reason.bytes);
         cron_job_fall_back(task, message, clock_boottime_ms());
@@ -378,14 +387,6 @@ static void add_tasks(struct worker *worker, json_t *busy, json_t *response)
 
 /* Returns why the task's position was not stored, or NULL. If the heartbeat had no position to
  * save, a rejection is that of a lower offset, and is expected. */
-static const json_t *commit_error(const struct work_task *task, const json_t *response)
-{
-    if (task->sent == task->saved) {
-        return NULL;
-    }
-    return json_object_get(json_object_get(response, "rejected"), task->shard);
-}
-
 /* These two return whether the task remains. */
 static bool update_warmup(struct work_task *task, const json_t *response)
 {
@@ -400,11 +401,11 @@ static bool update_task(struct work_task *task, const json_t *response)
         return update_warmup(task, response);
     }
 
-    const json_t *error = commit_error(task, response);
-    handle_commit_result(task, error);
+    bool is_rejected = commit_error(task, response) != NULL;
+    handle_commit_result(task, response);
     bool is_released = task->releases > 0 && !task->is_left_out;
     if (is_released) {
-        bool has_saved = task->reported > 0 && error == NULL;
+        bool has_saved = task->reported > 0 && !is_rejected;
         log_event(LOG_LEVEL_INFO, "released shard=%s owner_epoch=%lld saved=%lld", task->shard,
                   (long long)task->owner_epoch, has_saved ? (long long)task->offset : -1);
         return false;
@@ -423,7 +424,7 @@ static bool update_task(struct work_task *task, const json_t *response)
     } else {
         task->may_finish = false; /* the shard may have another owner already */
     }
-    if (error != NULL) {
+    if (is_rejected) {
         task->may_finish = false;
     }
     if (!task->is_left_out) {

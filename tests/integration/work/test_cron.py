@@ -303,9 +303,8 @@ class Cron(fixtures.WorkTest):
         self.assertEqual(self.runs(worker), PAST[-1:])
 
     def reject_clock(self, offset):
-        self.coordinator.rejection = (
-            "The worker's clock is more than five minutes ahead of the cluster's."
-        )
+        self.coordinator.rejection = "This clock is wrong."
+        self.coordinator.extra = {"rejected_codes": {"jobs/0": "clock_ahead"}}
         worker = self.job(offset)
         worker.wait_log("run_rejected")
 

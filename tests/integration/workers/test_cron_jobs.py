@@ -228,6 +228,19 @@ class Findings(Case):
             {job["next_run_at"] for job in self.get("/v1/cron")["jobs"]}, {api_date(NEXT)}
         )
 
+    def test_only_a_run_in_the_future_is_rejected_with_a_code(self):
+        self.watch(shards=2, nodes=3)
+        self.store(status("status=0"), partition=1)
+        member = self.join(2)
+        cron = {"text": status("status=0"), "kind": "cron"}
+        offsets = test_health.report(member, ["jobs/0"], offset=NEXT * 1000, **cron)
+        offsets |= test_health.report(member, ["jobs/1"], offset=1, **cron)
+        response = self.wait(
+            lambda: member.send_heartbeat(offsets=offsets), 10, "no response", accept=bool
+        )
+        self.assertEqual(set(response["rejected"]), {"jobs/0", "jobs/1"})
+        self.assertEqual(response["rejected_codes"], {"jobs/0": "clock_ahead"})
+
     def test_a_clock_that_is_behind(self):
         self.watch(shards=1)
         self.store(status("status=0", last=PAST[0], due=LAST), PAST[0] * 1000 + OVER)

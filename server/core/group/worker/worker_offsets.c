@@ -42,7 +42,6 @@ static const struct reason over_quota = {
     "leader's log names the limit."};
 static const struct reason lower_offset = {COMMIT_FAULT_LOWER_OFFSET,
                                            "The offset is below the stored one."};
-/* `rosterctl work` recognizes the beginning of this text (ctl/work/assignment.c). */
 static const struct reason clock_ahead = {
     COMMIT_FAULT_CLOCK_AHEAD,
     "The worker's clock is more than five minutes ahead of the cluster's."};
@@ -280,7 +279,10 @@ static const char *add_mark(struct collector *collector, struct shard_id id, int
     return NULL;
 }
 
-static void reject_entry(struct worker_heartbeat *hb, struct span shard, const char *why)
+/* Returns the new item of the response. */
+static struct worker_rejected_offset *reject_entry(struct worker_heartbeat *hb,
+                                                   struct span shard,
+                                                   const char *why)
 {
     struct worker_heartbeat_response *response = hb->response;
     if (response->rejected == NULL) {
@@ -288,8 +290,10 @@ static void reject_entry(struct worker_heartbeat *hb, struct span shard, const c
         response->rejected =
             arena_alloc_raw(hb->req->arena, (size_t)count * sizeof *response->rejected);
     }
-    response->rejected[response->rejected_count++] =
-        (struct worker_rejected_offset){arena_copy(hb->req->arena, shard), span_from_cstr(why)};
+    struct worker_rejected_offset *item = &response->rejected[response->rejected_count++];
+    *item = (struct worker_rejected_offset){.shard = arena_copy(hb->req->arena, shard),
+                                            .reason = span_from_cstr(why)};
+    return item;
 }
 
 /* Resolves a shard that the worker holds under that owner epoch. Returns the reason for the
@@ -311,7 +315,8 @@ static void reject_offset(struct worker_heartbeat *hb,
                           struct shard_id id,
                           const struct reason *why)
 {
-    reject_entry(hb, entry->shard, why->text);
+    struct worker_rejected_offset *item = reject_entry(hb, entry->shard, why->text);
+    item->is_clock_ahead = why->fault == COMMIT_FAULT_CLOCK_AHEAD;
 
     struct rejected_commit rejected = {
         .fault = why->fault, .is_from_worker = true, .member = hb->member->id};
