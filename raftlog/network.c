@@ -142,14 +142,7 @@ static void log_unreachable(struct raftlog *log,
     }
     const char *by = "network";
     const char *cause = "the node is down, or cannot be reached at this address";
-    if (result->is_closed_at_hello) {
-        by = "handshake";
-        cause =
-            "the node closed the connection after our hello; if its build is older than "
-            "release 0.1.0, stop all nodes and start them together with the new build; "
-            "otherwise look for raftlog_peer_rejected there, for a lack of CPU or a pause on "
-            "either node, and for lost packets";
-    } else if (result->is_stalled) {
+    if (result->is_stalled) {
         by = "handshake";
         cause =
             "the connection was accepted, but its handshake did not finish; look for a lack of CPU "

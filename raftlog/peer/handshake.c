@@ -79,11 +79,7 @@ static void fail_io(struct handshake *handshake, int error)
     bool is_closed = error == UV_EOF || error == UV_ECONNRESET;
     bool has_responded = handshake->stage != STAGE_OPENING;
     bool is_stalled = error == UV_ETIMEDOUT || (is_closed && has_responded);
-    bool has_sent_hello = handshake->role == HELLO_DIALER && handshake->stage == STAGE_MESSAGE;
-    finish(handshake,
-           &(struct handshake_result){.error = error,
-                                      .is_stalled = is_stalled,
-                                      .is_closed_at_hello = is_closed && has_sent_hello});
+    finish(handshake, &(struct handshake_result){.error = error, .is_stalled = is_stalled});
 }
 
 static void fail_tls(struct handshake *handshake)

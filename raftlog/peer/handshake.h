@@ -33,7 +33,6 @@ struct handshake_result {
     bool is_theirs;           /* the peer rejected us with [status] */
     int error;                /* a libuv error; 0: see [status] */
     bool is_stalled;          /* [error] is a timeout, or the peer gave up after its opening */
-    bool is_closed_at_hello;  /* it is stalled, and the peer has closed after our hello */
     const char *detail;       /* the TLS error of HELLO_BAD_TLS; valid during the callback */
     enum hello_purpose purpose;
     struct hello peer;    /* valid during the callback */

@@ -24,7 +24,9 @@ static const struct {
 } statuses[HELLO_STATUSES] = {
     [HELLO_OK] = {"ok", "no error"},
     [HELLO_MALFORMED] = {"malformed", "the remote side does not use Roster's peer protocol"},
-    [HELLO_BAD_VERSION] = {"bad-version", "the releases of the two nodes are incompatible"},
+    [HELLO_BAD_VERSION] = {"bad-version",
+                           "the releases of the two nodes are incompatible; stop all nodes, and "
+                           "start them with the newer release"},
     [HELLO_BAD_PROOF] = {"bad-proof",
                          "peer.secret.file differs between the two nodes; each must have the first "
                          "secret of the other"},
@@ -218,15 +220,16 @@ static bool take_fields(struct span in, struct hello *hello)
     hello->registration = take_span(&reader, HELLO_REGISTRATION_MAX);
     hello->host = take_span(&reader, CONFIG_EPOCH_HOST_BYTES_MAX);
     hello->epoch = take_span(&reader, CONFIG_EPOCH_BYTES_MAX);
-
-    /* Release 0.1.0 does not state its cut. Its frozen constants show that it has ours. */
-    if (reader_left(&reader) > 0) {
-        uint32_t entries = reader_be32(&reader);
-        uint32_t bytes = reader_be32(&reader);
-        hello->has_other_cut =
-            entries != PEER_MESSAGE_ENTRIES_MAX || bytes != PEER_MESSAGE_ENTRIES_BYTES_MAX;
+    if (reader_is_failed(&reader)) {
+        return false;
     }
-    return !reader_is_failed(&reader); /* any further bytes are fields of a later release */
+
+    /* A missing cut reads as zeros, so its sender learns that the releases are incompatible. */
+    uint32_t entries = reader_be32(&reader);
+    uint32_t bytes = reader_be32(&reader);
+    hello->has_other_cut =
+        entries != PEER_MESSAGE_ENTRIES_MAX || bytes != PEER_MESSAGE_ENTRIES_BYTES_MAX;
+    return true; /* any further bytes are fields of a later release */
 }
 
 void hello_encode(enum hello_role role,

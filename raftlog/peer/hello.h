@@ -17,13 +17,9 @@
  * between two TLS sessions. The preauth token shows which secret the dialer knows, so
  * unauthenticated clients cannot trigger a TLS handshake.
  *
- * Release 0.1.0 accepts up to HELLO_APPENDED_MAX bytes after its own fields, here and in the status
- * (peer_status.h). Each release ignores the fields that it does not know, so they must be safe to
- * ignore.
- *
- * The first appended fields say where the sender cuts a message (peer_message.h): u32 entries, u32
- * bytes. Builds from before 0.1.0 have another cut under the same version. They close the
- * connection at any appended field, so no entry passes between them and this build.
+ * The last fields say where the sender cuts a message (peer_message.h): u32 entries, u32 bytes. A
+ * later release may append to them, and to the status (peer_status.h). A node ignores the fields
+ * that it does not know, so they must be safe to ignore.
  *
  * Pure, except for libcrypto: the caller supplies time and nonces. */
 #ifndef RAFTLOG_HELLO_H

@@ -95,12 +95,10 @@ bool peer_status_decode(struct span message, struct peer_status *status)
     status->disk = reader_be64(&reader);
     size_t epoch_len = reader_be16(&reader);
     const uint8_t *epoch = reader_take(&reader, epoch_len);
+    status->is_catching_up = reader_u8(&reader) != 0;
     if (reader_is_failed(&reader)) {
         return false;
     }
     status->epoch = span_of(epoch, epoch_len);
-    if (reader_left(&reader) > 0) {
-        status->is_catching_up = reader_u8(&reader) != 0;
-    }
     return true;
 }

@@ -4,7 +4,6 @@
  * batch index, i64 wall clock ms, u8 join state, u8 disk is low, u8 lacks descriptors, u8 MTU
  * verdict, u32 longest and u32 recent wait ms of a disk stall, u8 count x (u64 batch index, u64
  * state hash), u64 disk id, u16 length, the configuration epoch's record, u8 is catching up
- * (absent in 0.1.0)
  *
  * Any further bytes are fields of a later release, and are ignored (hello.h).
  * All numbers are big-endian. Pure: no clock, no I/O. */

@@ -47,9 +47,10 @@ static enum client_library library_of(const struct client_info *memo, struct spa
         const char *prefix;
         enum client_library library;
     } defaults[] = {
-        {"adminclient-", LIBRARY_JAVA}, {"kafka-python-", LIBRARY_OTHER},
-        {"aiokafka-", LIBRARY_OTHER},   {"kafkajs", LIBRARY_OTHER},
-        {"rosterctl-", LIBRARY_OTHER},
+        {"adminclient-", LIBRARY_JAVA},
+        {"kafka-python-", LIBRARY_OTHER},
+        {"aiokafka-", LIBRARY_OTHER},
+        {"kafkajs", LIBRARY_OTHER},
     };
     if (memo->library != LIBRARY_UNNAMED) {
         return memo->library;

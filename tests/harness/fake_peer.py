@@ -14,8 +14,7 @@ NO_TLS = 0  # an offer
 VOTER = 2  # a join state
 STATUS_OK = b"\0"
 NONCE_BYTES, PROOF_BYTES, OPENING_BYTES = 32, 32, 40
-OFFER_AT = 7  # in an opening
-FIXED_FIELDS_BYTES, TEXT_FIELDS = 67, 4  # of a hello of release 0.1.0
+CUT = struct.pack(">II", 1024, 128 << 10)  # the last fields of a hello
 
 
 def take(connection, count):
@@ -53,10 +52,10 @@ def hello_fields(node_id, peer_id, cluster, epoch):
 
 
 def connect(
-    port, node_id, peer_id, epoch, secret=b"a secret of the test", cluster=b"test", appended=b""
+    port, node_id, peer_id, epoch, secret=b"a secret of the test", cluster=b"test", appended=CUT
 ):
     """Opens a connection from node_id to peer_id for the library's messages, after the
-    handshake. [appended] follows the fields of the hello."""
+    handshake. [appended] follows the hello's epoch."""
     connection = socket.create_connection(("127.0.0.1", port))
     connection.settimeout(60)
     our_opening = struct.pack(">IHBB", MAGIC, VERSION, RAFT, NO_TLS) + os.urandom(NONCE_BYTES)
@@ -75,20 +74,6 @@ def connect(
     if proof != expected or not content.startswith(STATUS_OK):
         raise ConnectionError("not the peer that was wanted")
     return connection
-
-
-def close_after_hello(listener):
-    """Accepts a node's connection as builds from before release 0.1.0 do: they close it if the
-    hello is longer than their own. Returns the fields that the node has appended."""
-    connection, _ = listener.accept()
-    with connection:
-        theirs = take(connection, OPENING_BYTES)
-        connection.sendall(theirs[:OFFER_AT] + bytes([NO_TLS]) + os.urandom(NONCE_BYTES))
-        (size,) = struct.unpack(">I", take(connection, 4))
-        rest = take(connection, size)[len(STATUS_OK) + FIXED_FIELDS_BYTES : -PROOF_BYTES]
-    for _ in range(TEXT_FIELDS):
-        rest = rest[2 + int.from_bytes(rest[:2], "big") :]
-    return rest
 
 
 def is_closed(connection):

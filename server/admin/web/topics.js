@@ -65,12 +65,8 @@ function showShards(page) {
   return h('section.shards', tools, rows, pager('pages', page, ROWS));
 }
 
-export async function topic(cluster, route) {
+export async function topic(_cluster, route) {
   const query = { ...queryOf(route), named: true };
-  // At this level the leader may be of release 0.1.0, which would reject the parameter.
-  if (cluster.feature_level < 2) {
-    query.stale = true;
-  }
   const name = route.topic ?? '';
   const [page, groups] = await Promise.all([
     list(`topics/${encodeURIComponent(name)}/shards`, 'shards', ROWS, query),

@@ -158,32 +158,13 @@ static void take_statuses(void *ctx, json_t *page)
     }
 }
 
-/* In any other order than that of partitions, each page costs the node a scan of all shards. Nodes
- * of 0.1.0 lack that order. [route] ends with "?". */
-static enum ctl_status choose_order(struct client *client, const char *route, const char **order)
-{
-    json_t *page;
-    char *path = client_path(route, "", "sort=partition&limit=1");
-    enum ctl_status status =
-        client_request_ignoring(client, "GET", path, NULL, "INVALID_REQUEST", &page);
-    *order = page != NULL ? "&sort=partition" : "";
-    json_decref(page);
-    free(path);
-    return status;
-}
-
 static enum ctl_status fetch_status_list(struct client *client,
                                          const char *route,
                                          json_int_t count,
                                          struct status_list *list)
 {
-    const char *order = "";
-    if (count > PAGE_SHARDS) {
-        enum ctl_status status = choose_order(client, route, &order);
-        if (status != CTL_OK) {
-            return status;
-        }
-    }
+    /* In any other order than that of partitions, each page costs the node a scan of all shards. */
+    const char *order = count > PAGE_SHARDS ? "&sort=partition" : "";
     char *path;
     ensure(asprintf(&path, "%sstatus=%s%s", route, json_string_value(list->status), order) > 0);
     enum ctl_status status =

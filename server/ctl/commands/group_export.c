@@ -219,8 +219,7 @@ static void print(const struct ctl *ctl, const struct export_text *text)
 }
 
 /* Kafka consumers begin at 0 without starting a topic. In any other group, a worker may still
- * choose the latest offsets. A node of 0.1.0, where auto.offset.reset decides, omits had_workers.
- */
+ * choose the latest offsets. */
 static enum ctl_status fetch_start(struct ctl *ctl,
                                    const char *group,
                                    struct group_export *exported)

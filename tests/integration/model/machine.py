@@ -679,7 +679,7 @@ class Machine(stateful.RuleBasedStateMachine):
     @operation(weight=2, group=exportable_groups)
     def export_offsets(self, group):
         text = self.node.run("group", "export", group, "-o", "json").output
-        # The model's import leaves the shards that had no offset, as with an export of 0.1.0.
+        # The model's import leaves the shards that had no offset.
         text = json.dumps({**json.loads(text), "at_start": []})
         path = self.node.write_file(f"{group}.json", text)
         self.offset_exports[group] = path, self.model.export_offsets(group)

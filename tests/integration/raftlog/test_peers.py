@@ -9,8 +9,6 @@ from tests.harness import fake_peer, machine, timing
 from tests.harness.timing import wait_until
 from tests.integration.raftlog.cases import EAGER, PEER_PORT, Case
 
-CUT = struct.pack(">II", 1024, 128 << 10)  # the first appended fields of a hello
-
 
 class PeersTest(Case):
     def test_outsider_is_rejected(self):
@@ -131,21 +129,12 @@ class PeersTest(Case):
                 port = PEER_PORT + leader.number
                 fake_peer.connect(port, 3, leader.number, epoch, appended=appended).close()
 
-            connect(b"")  # release 0.1.0
-            connect(CUT.ljust(4096, b"\0"))  # a later one
-            for entries, size in (1023, 128 << 10), (1024, 4 << 20):
+            connect(fake_peer.CUT.ljust(4096, b"\0"))  # a later release
+            other_cuts = struct.pack(">II", 1023, 128 << 10), struct.pack(">II", 1024, 4 << 20)
+            for cut in b"", *other_cuts:
                 with self.assertRaisesRegex(ConnectionError, "not the peer"):
-                    connect(struct.pack(">II", entries, size))
-            wait_until(lambda: "reason='bad-version'" in leader.log(), 20, "no reason is logged")
-
-    def test_a_build_from_before_the_first_release_is_named(self):
-        with socket.create_server(("127.0.0.1", PEER_PORT + 2)) as old, self.nodes(3) as nodes:
-            old.settimeout(timing.RESPONSE_S)
-            nodes[1].start()
-            self.assertEqual(fake_peer.close_after_hello(old), CUT)
-            wait_until(
-                lambda: "older than release 0.1.0" in nodes[1].log(), 20, "the cause is not named"
-            )
+                    connect(cut)
+                wait_until(lambda: "reason='bad-version'" in leader.log(), 20, "no reason")
 
     def test_unfit_peers_are_rejected(self):
         for arguments in (["secret=another secret of the test"], ["cluster=other"]):

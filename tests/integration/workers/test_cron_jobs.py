@@ -229,7 +229,7 @@ class Findings(Case):
         )
 
     def test_only_a_run_in_the_future_is_rejected_with_a_code(self):
-        self.watch(shards=2, nodes=3)
+        self.watch(shards=2, n=3)
         self.store(status("status=0"), partition=1)
         member = self.join(2)
         cron = {"text": status("status=0"), "kind": "cron"}

@@ -194,9 +194,7 @@ Test(status, round_trip_and_limits)
     cr_assert_eq(back.mtu, PEER_STATUS_MTU_BLACK_HOLE);
     cr_assert_eq(back.checkpoints[PEER_STATUS_CHECKPOINTS_MAX - 1].hash, 77);
     cr_assert(back.is_catching_up);
-    cr_assert(peer_status_decode(span_of(out.data + 4, out.len - 5), &back), "as 0.1.0 sends it");
-    cr_assert_not(back.is_catching_up);
-    for (size_t len = 0; len < out.len - 5; len++) {
+    for (size_t len = 0; len < out.len - 4; len++) {
         cr_assert_not(peer_status_decode(span_of(out.data + 4, len), &back));
     }
     out.data[4 + PEER_STATUS_FIXED_LEN - 1]++; /* one checkpoint more than the limit */

@@ -379,7 +379,7 @@ static struct request_error begin(struct coordinator *c,
                                        .removes_owner = request->remove_owner,
                                        .shards = seek->shards,
                                        .shards_count = seek->shards_count};
-    /* Only an import or an undo allows that, also with the rosterctl of an older release. */
+    /* Only an import or an undo allows that. */
     record.is_import = request->allow_beyond_end && group_origin_is_recorded(c->state);
 
     /* An owner's next commit would undo the seek, so its shards are paused and released first. Only
