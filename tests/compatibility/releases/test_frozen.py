@@ -94,6 +94,18 @@ class Frozen(LifecycleTest):
             self.assertEqual(hashes[frozen_end["index"]], frozen_end["hash"])
             self.assertEqual(hashes[index], state_hash)
 
+    def test_the_feature_level_rises_to_the_highest_in_one_step(self):
+        for folder in FOLDERS:
+            cluster = self.make_node()
+            shutil.copytree(folder / "data", cluster.node_dir(1) / "data")
+            cluster.start()
+            self.ctl("upgrade", "finish")
+            cluster.kill(1)
+            cluster.start()
+            levels = json.loads(self.ctl("upgrade", "status", "-o", "json"))
+            self.assertEqual(levels["feature_level"], levels["common_feature_level"])
+            self.assert_serves(folder)
+
     def test_the_saved_hash_is_compared(self):
         """A file in another format would count as damaged, and silently disable the check."""
         for folder in FOLDERS:

@@ -1,4 +1,4 @@
-"""The sources and the programs of the previous release."""
+"""The sources and the programs of the earlier releases."""
 
 import fcntl
 import pathlib
@@ -11,13 +11,25 @@ from tests.harness.programs import ROOT, need
 CACHE = ROOT / ".cache/releases"
 
 
-def version():
-    return [each for each in released.releases() if each != current_version()][-1]
+def versions():
+    """Oldest first."""
+    return [each for each in released.releases() if each != current_version()]
 
 
-def build():
+def allows_rolling_upgrade(version):
+    """Whether the release is a patch of this minor release, or of the one before."""
+    current = minor_of(current_version())
+    previous = [minor for minor in map(minor_of, versions()) if minor != current][-1]
+    return minor_of(version) in (previous, current)
+
+
+def minor_of(version):
+    return version.rpartition(".")[0]
+
+
+def build(version):
     """Builds the release's commit as its README says. Returns the root of its tree."""
-    commit = released.commit_of(version())
+    commit = released.commit_of(version)
     tree = CACHE / commit
     tree.mkdir(parents=True, exist_ok=True)
     with open(CACHE / "lock", "w") as lock:
@@ -32,7 +44,7 @@ def build():
 def tree_of(tarball):
     """The sources that match its programs. A rehearsal passes a tarball of this version."""
     is_current = pathlib.Path(tarball).name.startswith(f"roster-{current_version()}-")
-    return ROOT if is_current else build()
+    return ROOT if is_current else build(versions()[-1])
 
 
 def unpack(tarball, directory):

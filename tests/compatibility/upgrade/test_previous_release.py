@@ -1,5 +1,6 @@
 """A rolling upgrade from the previous release to this build, its rollback, and a restore with each
-of the two. The workers of the previous release run throughout.
+of the two. The workers of the previous release run throughout. The same follows for each other
+patch of the previous minor release.
 
 The release is built from its commit. If ROSTER_PREVIOUS_RELEASE is the path of its
 roster-VERSION-linux-ARCH.tar.gz, rosterd and rosterctl are taken from there.
@@ -22,18 +23,21 @@ from tests.harness import programs
 pytestmark = pytest.mark.slow
 
 COUNTED = (old_workers.TOPIC, 0)
+TARBALL = os.environ.get("ROSTER_PREVIOUS_RELEASE")
 
 
 class PreviousRelease(UpgradeTest):
+    version = previous_release.versions()[-1]
+
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         scratch = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        if tarball := os.environ.get("ROSTER_PREVIOUS_RELEASE"):
-            tree = previous_release.tree_of(tarball)
-            folder = previous_release.unpack(tarball, scratch)
+        if TARBALL:
+            tree = previous_release.tree_of(TARBALL)
+            folder = previous_release.unpack(TARBALL, scratch)
         else:
-            tree = previous_release.build()
+            tree = previous_release.build(cls.version)
             folder = tree / ".build/release/server"
         cls.old, cls.old_rosterctl = str(folder / "rosterd"), str(folder / "rosterctl")
         cls.worker_programs = old_workers.install(tree, scratch)
@@ -117,3 +121,9 @@ class PreviousRelease(UpgradeTest):
 
     def test_without_snapshots(self):
         self.upgrade_roll_back_and_upgrade(self.old, programs.ROSTERD, takes_snapshots=False)
+
+
+for patch in filter(previous_release.allows_rolling_upgrade, previous_release.versions()[:-1]):
+    if not TARBALL:
+        name = "Release_" + patch.replace(".", "_")
+        globals()[name] = type(name, (PreviousRelease,), {"version": patch})
