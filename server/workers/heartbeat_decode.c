@@ -118,7 +118,8 @@ static bool read_former_cluster(struct exchange *exchange,
         return false;
     }
     const char *own = exchange->server->driver.cluster_identity.text;
-    if (!span_is_empty(former) && !span_equal(former, span_from_cstr(own))) {
+    req->had_offsets_here = !span_is_empty(former) && span_equal(former, span_from_cstr(own));
+    if (!span_is_empty(former) && !req->had_offsets_here) {
         req->former_cluster = former;
         req->wall_ms = clock_wall_ms();
     }

@@ -79,7 +79,10 @@ class FailureReports(worker_api.Case):
     def test_a_rejoin_does_not_fence_the_holder_of_the_name(self):
         holder = worker_api.Member(self.begin(shards=1), name="n", process="b:1")
         self.settle([holder], [1])
-        former = worker_api.Member(self.cluster, name="n", process="a:1", rejoin=True)
+        here = holder.send_heartbeat(version=0)["cluster"]
+        former = worker_api.Member(
+            self.cluster, name="n", process="a:1", rejoin=True, former_cluster=here
+        )
         for fields, status, error in (
             ({}, 410, "FENCED_INSTANCE_ID"),
             ({"process": "b:1"}, 409, "UNRELEASED_INSTANCE_ID"),

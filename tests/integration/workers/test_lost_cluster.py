@@ -53,6 +53,9 @@ class LostCluster(worker_api.Case):
         response = worker_api.call(self.cluster, "PUT", standby.path, standby.body(**session))
         self.assertEqual(response.status, 200)
 
+        returning = worker_api.Member(self.cluster, "g", former_cluster=response.json["cluster"])
+        returning.send_heartbeat(rejoin=True, **session)
+
     def test_a_running_worker_waits_for_the_import(self):
         self.begin(settings=SETTINGS, shards=1)
         lost = self.work_until(5)

@@ -169,7 +169,7 @@ static bool may_join(const struct worker_heartbeat *hb)
 static struct request_error check_cluster_age(const struct worker_heartbeat *hb)
 {
     const struct worker_heartbeat_request *request = hb->request;
-    if (!request->rejoin) {
+    if (!request->rejoin || request->had_offsets_here) {
         return REQUEST_ERROR_NONE;
     }
     uint64_t began = state_totals(hb->c->state)->epoch_base;
