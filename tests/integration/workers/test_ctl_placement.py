@@ -191,7 +191,7 @@ class Commands(worker_api.Case):
         shown = next(cell for cell in shown if "@" in cell)
         self.assertIn("...", shown)
         owner = next(member for member in members if (topic, 0) in member.owned)
-        self.assertIn(owner.name, self.ctl(f"group remove-member pods {shown}"))
+        self.assertIn(owner.name, self.ctl(f"group remove-member pods {shown} --force --execute"))
 
         name = "ü.x" * 30
         worker_api.Member(self.cluster, name=name).send_heartbeat()
