@@ -55,6 +55,10 @@ class LostCluster(worker_api.Case):
 
         returning = worker_api.Member(self.cluster, "g", former_cluster=response.json["cluster"])
         returning.send_heartbeat(rejoin=True, **session)
+        for is_rejoin in False, True:
+            worker = worker_api.Member(self.cluster, "g", process="vm:1", **session)
+            worker.send_heartbeat(rejoin=is_rejoin)
+            worker.leave()
 
     def test_a_running_worker_waits_for_the_import(self):
         self.begin(settings=SETTINGS, shards=1)

@@ -163,13 +163,32 @@ static bool may_join(const struct worker_heartbeat *hb)
     return !departed_has(hb->c, request->group_id, request->member_id);
 }
 
+/* Whether a worker that rejoins is known to have been a member of this cluster. */
+static bool was_here(const struct worker_heartbeat *hb)
+{
+    const struct worker_heartbeat_request *request = hb->request;
+    return request->had_offsets_here ||
+           departed_has_process(hb->c, request->group_id, request->process);
+}
+
+/* Only a new leader can be that of a new cluster, so no other needs to remember the process. */
+static void remember_process(const struct worker_heartbeat *hb)
+{
+    const struct worker_heartbeat_request *request = hb->request;
+    bool is_leader_new = hb->c->now_ms - hb->c->serving_ms < request->session_timeout_ms;
+    if (is_leader_new && request->process.len > 0) {
+        departed_add_process(hb->c, request->group_id, request->process,
+                             request->session_timeout_ms);
+    }
+}
+
 /* A cluster that has replaced a lost one knows nothing of the leases that may still run there. They
  * end within a session, and a worker that rejoins may have been waiting for one of their shards:
  * R24 (worker leases). The base of the owner epochs is the time at which the cluster began. */
 static struct request_error check_cluster_age(const struct worker_heartbeat *hb)
 {
     const struct worker_heartbeat_request *request = hb->request;
-    if (!request->rejoin || request->had_offsets_here) {
+    if (!request->rejoin || was_here(hb)) {
         return REQUEST_ERROR_NONE;
     }
     uint64_t began = state_totals(hb->c->state)->epoch_base;
@@ -216,6 +235,7 @@ static void admit(const struct worker_heartbeat *hb, const struct member *holder
         consumer_join_as_new(hb->c, hb->runtime, hb->req, &record);
     }
     if ((hb->req->done & STEP_JOINED) != 0) {
+        remember_process(hb);
         warn_of_missing_topic(hb);
     }
 }
