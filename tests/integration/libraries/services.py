@@ -50,12 +50,8 @@ def fastify(directory):
 
 
 @service
-def spring_boot(directory, version=None):
-    """[version] replaces the README's release of Spring Boot."""
+def spring_boot(directory):
     section = copy_section("rpc/clients/java/README.md", "Spring Boot", directory)
-    if version:
-        pom = directory / "pom.xml"
-        pom.write_text(re.sub("(?<=<version>)[^<]+", version, pom.read_text(), count=1))
     # Maven writes beside the sources, so it gets a copy.
     library = shutil.copytree(ROOT / "rpc/clients/java", directory / "library")
     section = section.replace(f"{ROOT}/rpc/clients/java", str(library))

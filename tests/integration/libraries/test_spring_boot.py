@@ -31,9 +31,6 @@ from tests.integration.libraries.test_libraries import TIMEOUT_S, child_of
 pytestmark = pytest.mark.slow
 
 
-OLDEST_SPRING_BOOT = "3.5.16"
-
-
 @pytest.fixture(scope="module")
 def library(tmp_path_factory):
     """A copy of the library, which is installed with its starter."""
@@ -164,11 +161,11 @@ def test_no_work_starts_if_the_watchdog_cannot(jar, node, tmp_path):
 # ---- The README's service ----
 
 
-@pytest.fixture(scope="module", params=[OLDEST_SPRING_BOOT, None], ids=["oldest", "readme"])
-def service(request, tmp_path_factory):
+@pytest.fixture(scope="module")
+def service(tmp_path_factory):
     need("redis-server")
     directory = tmp_path_factory.mktemp("service")
-    return Service("spring_boot", directory, services.spring_boot(directory, request.param))
+    return Service("spring_boot", directory, services.spring_boot(directory))
 
 
 def with_settings(service, *settings):

@@ -19,8 +19,7 @@
   <properties>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <!-- The oldest supported release. The same jar runs on Spring Boot 4. -->
-    <spring-boot.version>3.5.16</spring-boot.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
   </properties>
   <dependencies>
     <dependency>
@@ -36,20 +35,13 @@
     <dependency>
       <groupId>io.micrometer</groupId>
       <artifactId>micrometer-core</artifactId>
-      <version>1.15.12</version>
-      <optional>true</optional>
-    </dependency>
-    <!-- HealthIndicator is in the first of these in Spring Boot 3, and in the second in 4. -->
-    <dependency>
-      <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-actuator</artifactId>
-      <version>${spring-boot.version}</version>
+      <version>1.18.1</version>
       <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-health</artifactId>
-      <version>4.2.0</version>
+      <version>${spring-boot.version}</version>
       <optional>true</optional>
     </dependency>
     <!-- The compiler reads these annotations on the classes of health. -->

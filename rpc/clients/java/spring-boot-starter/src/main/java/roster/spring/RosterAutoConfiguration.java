@@ -41,7 +41,7 @@ import roster.Worker;
  */
 @AutoConfiguration(before = ApplicationAvailabilityAutoConfiguration.class)
 @EnableConfigurationProperties(RosterProperties.class)
-@Import({WorkerHealth.SpringBoot3.class, WorkerHealth.SpringBoot4.class, WorkerMeters.class})
+@Import({WorkerHealth.class, WorkerMeters.class})
 public final class RosterAutoConfiguration {
   RosterAutoConfiguration() {}
 

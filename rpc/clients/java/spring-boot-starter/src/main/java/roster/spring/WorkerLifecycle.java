@@ -52,10 +52,8 @@ final class WorkerLifecycle implements SmartLifecycle {
     return PHASE;
   }
 
-  /**
-   * Overrides a method of Spring Framework 7, which otherwise stops and restarts the beans of a
-   * cached test context. A worker starts only once.
-   */
+  /** A worker starts only once, but Spring would stop and restart it in a cached test context. */
+  @Override
   public boolean isPauseable() {
     return false;
   }

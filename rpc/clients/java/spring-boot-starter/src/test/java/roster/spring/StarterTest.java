@@ -19,6 +19,7 @@ import org.springframework.boot.availability.ApplicationAvailability;
 import org.springframework.boot.availability.LivenessState;
 import org.springframework.boot.availability.ReadinessState;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import roster.Client;
@@ -189,7 +190,7 @@ class StarterTest {
       await(() -> worker.status().failureCount() > 0);
 
       assertEquals(ReadinessState.REFUSING_TRAFFIC, readiness(context));
-      var details = WorkerHealth.of(List.of(worker)).details().toString();
+      var details = context.getBean(HealthIndicator.class).health().getDetails().toString();
       assertTrue(details.matches(".*only ever failed.*restart it.*"), details);
     }
   }
