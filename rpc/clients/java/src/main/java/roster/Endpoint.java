@@ -13,6 +13,7 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
+import org.apache.hc.core5.http.HttpEntity;
 import org.apache.hc.core5.http.HttpException;
 import org.apache.hc.core5.http.HttpHost;
 import org.apache.hc.core5.http.config.Http1Config;
@@ -107,8 +108,7 @@ final class Endpoint {
       var executor = new HttpRequestExecutor();
       var context = HttpCoreContext.create();
       var response = executor.execute(message, connection.http(), context);
-      var entity = response.getEntity();
-      var text = entity == null ? "" : EntityUtils.toString(entity, StandardCharsets.UTF_8);
+      var text = readText(response.getEntity());
       var header = response.getFirstHeader("Location");
       var location = header == null ? "" : header.getValue();
       boolean isReusable = executor.keepAlive(message, response, connection.http(), context);
@@ -146,6 +146,14 @@ final class Endpoint {
     message.setHeader("Content-Length", content.length);
     message.setEntity(new ByteArrayEntity(content, null));
     return message;
+  }
+
+  /** It sets no limit, since a list of shards or owners grows with its topic. */
+  private static String readText(HttpEntity entity) throws IOException, HttpException {
+    if (entity == null) {
+      return "";
+    }
+    return EntityUtils.toString(entity, StandardCharsets.UTF_8, Integer.MAX_VALUE);
   }
 
   /** With TLS no address is only remembered, since the certificate shows whose it is. */
