@@ -62,7 +62,10 @@ def test_the_extra_installs_boto3(tmp_path):
 def test_the_example_in_go_builds_as_the_guide_says(tmp_path):
     commands = re.findall("^    (go mod .*)", (ROOT / GUIDE).read_text(), re.M)
     shutil.copy(GO_MODULE / "example/main.go", tmp_path)
-    script = "\n".join(["go mod init billing", *commands, "go build -buildvcs=false"])
+    # `go mod tidy` would take the newest release of this import, and with it of the whole SDK.
+    [config] = re.findall(r"\S+/config v\S+", (GO_MODULE / "go.mod").read_text())
+    pin = f"go mod edit -require {config.replace(' ', '@')}"
+    script = "\n".join(["go mod init billing", pin, *commands, "go build -buildvcs=false"])
     variables = {**os.environ, "SOURCE": ROOT}
     subprocess.run(["bash", "-ec", script], cwd=tmp_path, env=variables, check=True)
 
