@@ -7,7 +7,7 @@ import json
 import urllib.request
 
 from tests.harness import brokers
-from tests.integration.gateway.testbed import CLASSES, FREE_PORTS, expect
+from tests.integration.gateway.testbed import FREE_PORTS, expect
 
 IS_SHORT = True
 LINES = 300
@@ -48,12 +48,7 @@ class Connect:
         file.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
         return f"127.0.0.1:{port}", self.testbed.spawn(
             file.stem,
-            brokers.java(
-                "org.apache.kafka.connect.cli.ConnectDistributed",
-                file,
-                level="info",
-                classes=[CLASSES],
-            ),
+            brokers.java("org.apache.kafka.connect.cli.ConnectDistributed", file, level="info"),
         )
 
     def request(self, path, body=None, worker=None):
