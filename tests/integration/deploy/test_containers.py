@@ -56,7 +56,8 @@ def docker(commands, directory=FOLDER):
 def prepare(_):
     run(f"{ROOT}/deploy/need curl libdevmapper1.02.1 slirp4netns")
     engine = unpack("docker.io", "containerd", "runc")
-    plugins = conda("docker-compose=2.40.1", "docker-buildx=0.17.0")
+    # Compose 5 rejects the Buildx of conda-forge, which reports its version as 0.0.0.
+    plugins = conda("docker-compose=2.40.1", "docker-buildx=0.34.1")
     run(f"""mkdir -p client/cli-plugins
         ln -s {plugins}/bin/docker-compose {plugins}/bin/docker-buildx client/cli-plugins
         mkdir base; {ROOT}/tests/integration/install/image 12 bookworm $PWD/base""")
