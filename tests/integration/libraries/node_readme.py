@@ -6,13 +6,13 @@ from tests.harness.programs import ROOT
 
 VERSIONS = {
     "@fastify/redis": "9.0.0",
-    "@types/node": "26.6.12",
+    "@types/node": "26.6.13",
     "fastify": "5.12.10",
     "prom-client": "15.1.3",
     "typescript": "7.1.2",
 }
 # A guide's commands have no lock file, so the dependencies of those packages are pinned by date.
-RELEASED_BEFORE = "2027-01-02"
+RELEASED_BEFORE = "2027-01-09"
 
 
 def pin(text):

@@ -142,7 +142,7 @@ def test_the_watchdog_starts_under_yarn(tmp_path):
 def test_a_worker_in_a_bundle_says_why_it_cannot_start(tmp_path, bundle_format, file):
     (tmp_path / "package.json").write_text("{}")
     (tmp_path / "once.cjs").write_text(WORKER_OF_ONE_SHARD)
-    run(f"npm install esbuild@0.25.10 ./$(npm pack {ROOT}/rpc/clients/node)", tmp_path)
+    run(f"npm install esbuild@0.28.2 ./$(npm pack {ROOT}/rpc/clients/node)", tmp_path)
 
     options = ["--bundle", "--platform=node", f"--format={bundle_format}", f"--outfile={file}"]
     if bundle_format == "esm":
