@@ -3,7 +3,7 @@ module roster.test/clients/franz-go
 go 1.27
 
 require (
-	github.com/klauspost/compress v1.21.0 // indirect
+	github.com/klauspost/compress v1.21.1 // indirect
 	github.com/pierrec/lz4/v4 v4.2.1 // indirect
 )
 
