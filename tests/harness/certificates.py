@@ -144,14 +144,10 @@ class Authority(Certificate):
     """A root, or with [issuer] an intermediate one. Everywhere, [days] below 0 makes a certificate
     that has expired, and [from_days] above 0 one that is not valid yet."""
 
-    def __init__(self, directory, name="Test CA", days=365, issuer=None):
-        super().__init__(
-            directory,
-            issuer,
-            f"/CN={name}",
-            ("basicConstraints = critical,CA:true", "keyUsage = critical,keyCertSign,cRLSign"),
-            days,
-        )
+    EXTENSIONS = "basicConstraints = critical,CA:true", "keyUsage = critical,keyCertSign,cRLSign"
+
+    def __init__(self, directory, name="Test CA", days=365, issuer=None, extensions=EXTENSIONS):
+        super().__init__(directory, issuer, f"/CN={name}", extensions, days)
 
     def issue(self, subject, hosts=(), usage="serverAuth,clientAuth", days=90, from_days=None):
         """[subject] is like "/O=Example/CN=x". A host is a name, an address, or like "URI:x"."""

@@ -11,6 +11,7 @@ import shlex
 import signal
 import ssl
 import subprocess
+import sys
 import threading
 from pathlib import Path
 from unittest import mock
@@ -20,9 +21,8 @@ from tests.harness.https_api import PASSWORDS, token
 from tests.harness.programs import REJECTED, ROOT, ROSTERCTL, UNREACHABLE, USAGE, rosterctl
 
 PYTHON = ROOT / "rpc/clients/python"
-LIBRARY = shlex.split(
-    os.environ.get("LIBRARY", f"env PYTHONPATH={PYTHON} /usr/bin/python3 {PYTHON}/tests/counter.py")
-)
+COUNTER = f"env PYTHONPATH={PYTHON} {sys.executable} {PYTHON}/tests/counter.py"
+LIBRARY = shlex.split(os.environ.get("LIBRARY", COUNTER))
 
 
 class DecoyServer(http.server.BaseHTTPRequestHandler):
@@ -124,6 +124,20 @@ class Workers:
             lambda: all(len(decoy.requested) > 2 for decoy in redirectors), 30, "they are not asked"
         )
         self.assertEqual([trap.requested for trap in traps], [[], [], []])
+
+    def test_a_ca_needs_no_key_usage(self):
+        """A plain `openssl req -x509` makes the first one. RFC 5280 allows neither."""
+        self.prepare()
+        for constraints in "critical,CA:true", "CA:true":
+            extensions = [f"basicConstraints = {constraints}"]
+            ca = certificates.Authority(self.files / "plain", "Plain", extensions=extensions)
+            wrong, right = self.decoy(self.ca.node()), self.decoy(ca.node())
+            worker = self.run_worker(
+                self.command(f"{wrong.url},{right.url}", "2000"), ROSTER_CA_FILE=ca.cert
+            )
+            self.wait(lambda: len(right.requested) > 2, 30, "the CA's node is not asked")
+            worker.kill()
+            self.assertEqual(wrong.requested, [])
 
 
 class Library(Workers, Case):

@@ -3,8 +3,6 @@
 While a file or the token provider fails or gives nothing, the last good value is used.
 """
 
-from __future__ import annotations
-
 import base64
 import errno
 import os
@@ -14,13 +12,11 @@ import time
 from collections.abc import Callable
 from concurrent import futures
 from pathlib import Path
-from typing import TypeVar
 
 from . import _forks
 from ._log_queue import queued_log
 from ._runtime import spawn
 
-T = TypeVar("T")
 File = str | os.PathLike[str] | None
 # An argument overrides the environment for its whole group, so that identities are never mixed.
 GROUPS = (
@@ -123,7 +119,7 @@ class Credentials:
             # A new dictionary, so that the watchdog's copy is seen to differ.
             self.settings = {**self.settings, name: value}
 
-    def or_last_good(self, what: str, load: Callable[[], T], last_good: T | None) -> T:
+    def or_last_good[T](self, what: str, load: Callable[[], T], last_good: T | None) -> T:
         """Returns what `load` returns. If that fails, it warns once and returns `last_good`, or
         raises the error if there is none."""
         try:
@@ -177,8 +173,8 @@ class Credentials:
         ca, cert, key = map(self.settings.get, names)
         try:
             context = ssl.create_default_context(cafile=ca)
-            # The file may hold only an intermediate CA.
-            context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+            # The other workers accept a CA from a plain `openssl req -x509`, without key usage.
+            context.verify_flags &= ~ssl.VERIFY_X509_STRICT
             if cert:
                 context.load_cert_chain(cert, key, password="")  # Never prompt.
         except ssl.SSLError as error:
