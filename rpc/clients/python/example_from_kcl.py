@@ -3,8 +3,6 @@
 python3 example_from_kcl.py NODES STREAM <leases.json >offsets.json
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from typing import Any

@@ -3,8 +3,6 @@
 python3 example_kafka.py NODES BROKERS GROUP TOPIC [earliest|latest]
 """
 
-from __future__ import annotations
-
 import os
 import queue
 import sys

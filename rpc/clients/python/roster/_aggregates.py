@@ -4,8 +4,6 @@ An aggregate is four magic bytes, a message in Protocol Buffers, and the message
 The decoder of aws-kinesis-agg is not used, because it drops the records of a malformed aggregate.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections import defaultdict
 

@@ -7,18 +7,13 @@ killed here, since other workers and later exit handlers may still need theirs. 
 releases no shard, and if any child is left, its watchdog leaves after the process has ended.
 """
 
-from __future__ import annotations
-
 import atexit
 import os
 import weakref
-from typing import TYPE_CHECKING
 
 from ._log_queue import queued_log
 from ._runtime import now
-
-if TYPE_CHECKING:
-    from ._worker import Worker
+lazy from ._worker import Worker
 
 EXIT_TIMEOUT_S = 10  # Work that does not stop must not keep the program from ending.
 

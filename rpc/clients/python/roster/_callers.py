@@ -1,7 +1,5 @@
 """The silence of each task of an `async def` work, so that one that sleeps hides no other."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import contextvars
@@ -16,8 +14,6 @@ Frames = list[tuple[FrameType, int]]
 # The coroutines in which a task waits for others, and how to find those in their variables.
 JOINS: dict[tuple[object, str], Callable[[Any], Iterable[object]]] = {
     ("asyncio.tasks", "_wait"): lambda variables: variables["fs"],
-    ("asyncio.tasks", "wait_for"): lambda variables: [variables["fut"]],
-    ("asyncio.taskgroups", "__aexit__"): lambda variables: variables["self"]._tasks,
     ("asyncio.taskgroups", "_aexit"): lambda variables: variables["self"]._tasks,
     ("anyio._backends._asyncio", "__aexit__"): lambda variables: variables["self"]._tasks,
 }
@@ -128,6 +124,9 @@ def outside_work() -> Iterator[None]:
 
 def joined_by(task: asyncio.Task[Any]) -> list[asyncio.Future[Any]]:
     """Returns the tasks and futures that it waits for. asyncio has no public way to tell.
+
+    asyncio.capture_call_graph() goes the other way, from a future to its waiters. It cannot find a
+    hung future that is no task, and it counts a task as waiting in the whole body of a TaskGroup.
 
     A wait that is not recognized has none, so the task itself counts as silent.
     """

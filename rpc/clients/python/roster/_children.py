@@ -8,8 +8,6 @@ Where that limit cannot be set, as under gVisor, the tag is RLIMIT_RSS, which ha
 properties. It is the second choice because a child that runs another library replaces it.
 """
 
-from __future__ import annotations
-
 import contextlib
 import multiprocessing
 import os
@@ -45,7 +43,7 @@ def set_tag(pid: int, tag: int) -> None:
         preferred, fallback = TAG_LIMITS
         try:
             resource.prlimit(pid, preferred, (tag, resource.RLIM_INFINITY))
-        except (OSError, ValueError):
+        except OSError, ValueError:
             resource.prlimit(pid, fallback, (tag, resource.RLIM_INFINITY))
 
 

@@ -1,7 +1,5 @@
 """Shard management and owner lookups."""
 
-from __future__ import annotations
-
 import dataclasses
 import re
 import threading

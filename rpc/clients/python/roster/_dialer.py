@@ -1,7 +1,5 @@
 """TCP connections to a host name, by the rule "connect" of docs/reference/workers.md."""
 
-from __future__ import annotations
-
 import codecs
 import contextlib
 import ipaddress

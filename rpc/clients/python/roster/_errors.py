@@ -1,7 +1,5 @@
 """The library's exceptions."""
 
-from __future__ import annotations
-
 from http import HTTPStatus
 
 MAX_WRAPPING_DEPTH = 32  # A chain of causes can be a cycle.

@@ -1,7 +1,5 @@
 """Logs a worker's events, and runs the application's callbacks outside the heartbeat's thread."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import inspect

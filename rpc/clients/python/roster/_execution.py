@@ -1,7 +1,5 @@
 """One call of the work function, in a thread or in an asyncio task."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import os
@@ -10,16 +8,14 @@ import sys
 import threading
 import traceback
 from types import FrameType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _signals
 from ._callers import Callers, Frames, awaited_frames
 from ._handle import TaskShard, ThreadShard
 from ._owned_shard import OwnedShard
 from ._runtime import now, spawn
-
-if TYPE_CHECKING:
-    from ._member import Member
+lazy from ._member import Member
 
 STANDARD_LIBRARY = os.path.dirname(inspect.__file__) + os.sep
 THIS_LIBRARY = os.path.dirname(__file__) + os.sep

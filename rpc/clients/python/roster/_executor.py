@@ -4,19 +4,15 @@ Python shuts its own executors down before any exit handler runs, and waits for 
 could then not be told to stop at the exit, or could no longer use a thread to save.
 """
 
-from __future__ import annotations
-
 import queue
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from ._runtime import spawn
 
-P = ParamSpec("P")
-T = TypeVar("T")
 Call = tuple[Future[Any], Callable[[], Any]]
 
 
@@ -29,7 +25,9 @@ class DaemonExecutor(ThreadPoolExecutor):  # asyncio accepts no other base class
         self.threads: list[threading.Thread] = []
         self.idle = threading.Semaphore(0)
 
-    def submit(self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
+    def submit[**P, T](
+        self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs
+    ) -> Future[T]:
         has_idle_thread = self.idle.acquire(blocking=False)
         if not has_idle_thread and len(self.threads) < self._max_workers:
             self.threads.append(spawn("executor", self.serve))
@@ -52,7 +50,7 @@ class DaemonExecutor(ThreadPoolExecutor):  # asyncio accepts no other base class
             self.idle.release()
 
 
-def run(future: Future[T], function: Callable[[], T]) -> None:
+def run[T](future: Future[T], function: Callable[[], T]) -> None:
     if not future.set_running_or_notify_cancel():
         return
     try:

@@ -5,8 +5,6 @@ thread of the C library: see timer_create(2) and sigevent(7). faulthandler has s
 but only one for the process, which the application may use or cancel.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 from typing import Any

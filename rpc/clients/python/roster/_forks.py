@@ -5,16 +5,12 @@ runs no exec(), so close-on-exec closes nothing. A pipe whose write end stays op
 reaches its end, and whoever waits for that end waits as long as the fork lives.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import threading
 import weakref
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 # A fork waits for this lock. It is reentrant because gevent's Popen itself forks.
 lock = threading.RLock()
@@ -62,7 +58,7 @@ def close_input(write_end: int) -> None:
             os.close(write_end)
 
 
-def reset_in_forks(instance: T, reset: Callable[[T], object]) -> None:
+def reset_in_forks[T](instance: T, reset: Callable[[T], object]) -> None:
     """Calls `reset(instance)` in each fork, while the instance exists. It must not block."""
     with lock:
         resets[instance] = reset

@@ -3,8 +3,6 @@
 All handles of a shard share its position, but each is told to stop by itself.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import functools
@@ -12,7 +10,6 @@ import math
 import os
 from collections.abc import Awaitable, Iterator
 from concurrent import futures
-from typing import TypeVar
 
 from ._callers import Callers
 from ._owned_shard import OwnedShard
@@ -28,8 +25,6 @@ from ._shard import (
     checked_time_lag_ms,
     log_ignored_finish,
 )
-
-T = TypeVar("T")
 
 MAX_WAIT_S = 10**8  # A lock rejects an infinite timeout.
 
@@ -177,7 +172,7 @@ class TaskShard(Handle, AsyncShard):
                 await asyncio.wait([self.stopped_in_loop], timeout=min(until - now(), MAX_WAIT_S))
         return self.is_mine()
 
-    async def wait_for(self, awaitable: Awaitable[T]) -> T:
+    async def wait_for[T](self, awaitable: Awaitable[T]) -> T:
         self.check_process()
         return await await_until_stopped(self, awaitable, self.stopped_in_loop, self.waiting())
 

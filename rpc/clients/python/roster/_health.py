@@ -1,19 +1,15 @@
 """Reports stalled work and lag in heartbeats."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import functools
 import sys
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from ._handle import Handle
 from ._runtime import now
 from ._transport import Json
-
-if TYPE_CHECKING:
-    from ._member import Member
+lazy from ._member import Member
 
 DEFAULT_STALL_MS = 60000
 MAX_FIELD_BYTES = 128 * 1024

@@ -1,16 +1,11 @@
 """Builds the body of a heartbeat. Callers hold the member's lock."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
 
 from ._owned_shard import OwnedShard
 from ._transport import Json
-
-if TYPE_CHECKING:
-    from ._member import Member
+lazy from ._member import Member
 
 MAX_ERROR_BYTES = 512  # of one shard
 MAX_ERRORS_BYTES = 64 * 1024  # of one heartbeat

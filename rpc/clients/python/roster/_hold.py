@@ -1,21 +1,15 @@
 """Holds, which let code outside the work function count as running work."""
 
-from __future__ import annotations
-
 import abc
 import os
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Protocol, TypeVar
+from typing import Protocol
 
 from ._errors import NotOwnerError
 from ._handle import Handle, TaskShard, ThreadShard
 from ._owned_shard import OwnedShard
 from ._shard import AsyncShard, Shard
-
-if TYPE_CHECKING:
-    from ._member import Member
-
-H = TypeVar("H", bound=Handle)
+lazy from ._member import Member
 
 
 class Hold(abc.ABC):
@@ -63,7 +57,7 @@ class MemberHold(Hold):
     async def __aenter__(self) -> AsyncShard:
         return self.begin(TaskShard)
 
-    def begin(self, handle_class: type[H]) -> H:
+    def begin[H: Handle](self, handle_class: type[H]) -> H:
         if self.handle:
             raise RuntimeError("a hold serves one block; call worker.hold() for each")
         try:
@@ -73,7 +67,7 @@ class MemberHold(Hold):
             self.end_after_error()
             raise
 
-    def take(self, handle_class: type[H]) -> H:
+    def take[H: Handle](self, handle_class: type[H]) -> H:
         member = self.current_member()
         with member.lock:
             shard = holdable_shard(member, self.shard_id, self.owner_epoch)

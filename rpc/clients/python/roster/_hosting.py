@@ -8,20 +8,15 @@ to the workers first, and reaches the server's own handler when the last of them
 The signal is sent again because a handler may only run in the main thread.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal
 import threading
 from collections.abc import Iterator
 from types import FrameType
-from typing import TYPE_CHECKING
 
 from . import _forks, _signals
-
-if TYPE_CHECKING:
-    from ._worker import Worker
+lazy from ._worker import Worker
 
 
 class Host:

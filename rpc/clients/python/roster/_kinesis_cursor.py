@@ -4,8 +4,6 @@ A cursor names the last record that is processed: `495` is the whole of a record
 `495:7` is the eighth record in that aggregate. With the prefix `at:`, it names the next record.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import re
 

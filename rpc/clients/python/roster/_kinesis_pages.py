@@ -3,8 +3,6 @@
 The reader in Go chooses the size of a page in the same way.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 from typing import Any, NamedTuple

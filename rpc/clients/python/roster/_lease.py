@@ -5,8 +5,6 @@ A lease counts from when its heartbeat was sent:
     sent_at ---- work may run ----> stop_at ---- work must stop ----> end: the watchdog kills
 """
 
-from __future__ import annotations
-
 import dataclasses
 
 from ._runtime import now

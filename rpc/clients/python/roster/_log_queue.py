@@ -4,8 +4,6 @@ Standard error blocks if nobody reads it, as under Docker's blocking log drivers
 only queues a record, and another thread passes it to the logger `roster`.
 """
 
-from __future__ import annotations
-
 import atexit
 import collections
 import contextlib

@@ -1,7 +1,5 @@
 """One membership, which implements the client rules in docs/reference/workers.md."""
 
-from __future__ import annotations
-
 import asyncio
 import collections
 import contextlib

@@ -1,18 +1,13 @@
 """Notices between responses: a pause, a lost leader, overdue work, the end of a lease or drain."""
 
-from __future__ import annotations
-
 import math
-from typing import TYPE_CHECKING
 
 from ._events import MAX_LOGGED_SHARDS
 from ._handle import Handle
 from ._log_queue import queued_log
 from ._runtime import now
 from ._watchdog import POLL_S
-
-if TYPE_CHECKING:
-    from ._member import Member
+lazy from ._member import Member
 
 MAX_STOP_S = 5  # With a long session, work is overdue this long after it was asked to stop.
 DRAIN_WARNING_S = 5  # A drain in which no shard has begun to move by then gets a warning.

@@ -1,19 +1,14 @@
 """A shard that a member owns under one owner epoch: its lease, what runs on it, and its commits."""
 
-from __future__ import annotations
-
 import os
-from typing import TYPE_CHECKING
 
 from ._errors import OffsetRejectedError, ShardLostError
 from ._lease import Lease
 from ._runtime import to_ms
 from ._shard import Position
 from ._transport import Json
-
-if TYPE_CHECKING:
-    from ._handle import Handle
-    from ._member import Member
+lazy from ._handle import Handle
+lazy from ._member import Member
 
 
 class OwnedShard:

@@ -1,25 +1,19 @@
 """Routes calls to the owners of shards."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import struct
 import threading
 import time
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, TypeVar
 
 from . import _forks
 from ._errors import NotOwnerError, RequestError
 from ._runtime import log, spawn
-
-if TYPE_CHECKING:
-    from ._client import Client, Owner
+lazy from ._client import Client, Owner
 
 RETRY_INTERVAL_S = 0.02
 WATCH_BACKOFF_S = 1
-T = TypeVar("T")
 
 
 class Router:
@@ -39,7 +33,7 @@ class Router:
         self._ensure_watch()
         _forks.reset_in_forks(self, Router._forget_watch)
 
-    def call(self, shard_id: str, send: Callable[[Owner], T], *, timeout: float = 10) -> T:
+    def call[T](self, shard_id: str, send: Callable[[Owner], T], *, timeout: float = 10) -> T:
         """Calls a shard's owner. Retries while there is none, or `send` raises `NotOwnerError`.
 
         Args:
@@ -62,7 +56,7 @@ class Router:
             self._check_deadline(shard_id, deadline)
             time.sleep(RETRY_INTERVAL_S)
 
-    async def call_async(
+    async def call_async[T](
         self, shard_id: str, send: Callable[[Owner], Awaitable[T]], *, timeout: float = 10
     ) -> T:
         """Like `call`, for a `send` that is an `async def`."""

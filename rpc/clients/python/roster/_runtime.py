@@ -1,7 +1,5 @@
 """The clock, threads and logger that all parts of the library use."""
 
-from __future__ import annotations
-
 import logging
 import math
 import threading

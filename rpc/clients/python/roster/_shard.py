@@ -1,20 +1,16 @@
 """What the work function or a hold sees of a shard. Real and fake shards both implement this."""
 
-from __future__ import annotations
-
 import abc
 import asyncio
 import dataclasses
 import operator
 from collections.abc import Awaitable
 from contextlib import AbstractContextManager
-from typing import Any, TypeVar
+from typing import Any
 
 from ._callers import outside_work
 from ._errors import ShardLostError
 from ._runtime import log, to_ms
-
-T = TypeVar("T")
 
 DEFAULT_TEXT_MAX_BYTES = 4096
 TIME_FRAMING_BYTES = 4  # A time is stored with the text, as its digits and this many bytes.
@@ -200,7 +196,7 @@ class AsyncShard(BaseShard):
         """Like `Shard.sleep`, without blocking the event loop."""
 
     @abc.abstractmethod
-    async def wait_for(self, awaitable: Awaitable[T]) -> T:
+    async def wait_for[T](self, awaitable: Awaitable[T]) -> T:
         """Waits for an event that may take long, and gives up when the work must stop.
 
         ```python
@@ -227,7 +223,7 @@ class AsyncShard(BaseShard):
         """Like `Shard.flush`, without blocking the event loop."""
 
 
-async def await_until_stopped(
+async def await_until_stopped[T](
     shard: AsyncShard,
     awaitable: Awaitable[T],
     stopped: asyncio.Future[None],

@@ -4,8 +4,6 @@ multiprocessing stops its processes with SIGTERM. With the handler of Worker.run
 server they would survive it, and `with Pool()` would never return.
 """
 
-from __future__ import annotations
-
 import _thread
 import contextlib
 import contextvars

@@ -1,7 +1,5 @@
 """What a worker reports about itself: its status, and the same values as metrics."""
 
-from __future__ import annotations
-
 import dataclasses
 from typing import Literal
 

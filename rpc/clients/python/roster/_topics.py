@@ -1,7 +1,5 @@
 """Lists, changes and syncs the named shards of a topic."""
 
-from __future__ import annotations
-
 import dataclasses
 import random
 import time

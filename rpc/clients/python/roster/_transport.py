@@ -1,7 +1,5 @@
 """HTTP requests to the worker port, with failover between nodes and between their addresses."""
 
-from __future__ import annotations
-
 import enum
 import http.client
 import json

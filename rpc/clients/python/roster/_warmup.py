@@ -1,16 +1,11 @@
 """Warm-up: runs `prepare` for announced shards, and `discard` for those that are not assigned."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Collection
-from typing import TYPE_CHECKING
 
 from ._runtime import spawn
 from ._transport import Json
-
-if TYPE_CHECKING:
-    from ._member import Member
+lazy from ._member import Member
 
 
 class IncomingShard:

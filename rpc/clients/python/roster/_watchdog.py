@@ -14,8 +14,6 @@ with the fields that have changed:
     leaves_at_exit              likewise, but the descendants must be killed after the worker's exit
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import math
@@ -29,7 +27,7 @@ import time
 import traceback
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn
 
 from . import _children, _forks
 from ._credentials import Credentials
@@ -37,9 +35,7 @@ from ._errors import RequestError
 from ._log_queue import queued_log
 from ._runtime import log, now
 from ._transport import Json, Purpose, Transport
-
-if TYPE_CHECKING:
-    from ._exit_timer import ExitTimer
+lazy from ._exit_timer import ExitTimer
 
 ROOT = Path(__file__).absolute().parents[__name__.count(".")]
 PROGRAM = f"import sys; sys.path.append(sys.argv[3]); from {__name__} import main; main()"
@@ -75,9 +71,7 @@ def check_process() -> None:
 
 def create_exit_timer() -> ExitTimer:
     try:
-        from ._exit_timer import ExitTimer  # Some builds of Python lack ctypes.
-
-        return ExitTimer()
+        return ExitTimer()  # This imports ctypes, which some builds of Python lack.
     except (ImportError, OSError) as error:
         raise RuntimeError(
             "the worker is PID 1, which its watchdog cannot kill, and this Python offers no timer "

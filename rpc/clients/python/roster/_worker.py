@@ -1,7 +1,5 @@
 """The worker: successive memberships in a group, from start to shutdown."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import contextlib

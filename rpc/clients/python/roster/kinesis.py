@@ -14,8 +14,6 @@ kinesis.worker(client, "billing", [kinesis.Reader("orders")], process).run()
 ```
 """
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import inspect
@@ -23,7 +21,7 @@ import random
 import time
 from collections.abc import Callable, Iterable
 from concurrent import futures
-from typing import Any, TypeVar
+from typing import Any
 
 from . import _aggregates, _kinesis_cursor
 from ._client import Client
@@ -51,8 +49,6 @@ MIN_BACKOFF_S = 1.0
 MAX_BACKOFF_S = 4.0
 FIRST_WARNING_S = 10
 WARNING_INTERVAL_S = 60
-
-T = TypeVar("T")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -351,7 +347,7 @@ class _ShardReader:
             message = f"the aggregate {stored.sequence_number} is malformed: {error}"
             raise MalformedAggregateError(message) from None
 
-    def call_patiently(self, request: Callable[[], T]) -> T:
+    def call_patiently[T](self, request: Callable[[], T]) -> T:
         """Waits while Kinesis throttles. A failure would move the shard, which cannot help."""
         throttling = _Throttling(self.shard.id)
         while True:
@@ -404,7 +400,7 @@ class _ShardReader:
             request["ShardIteratorType"] = "TRIM_HORIZON"
         return str(self.reader._api.get_shard_iterator(**request)["ShardIterator"])
 
-    def call_interruptibly(self, request: Callable[[], T]) -> T:
+    def call_interruptibly[T](self, request: Callable[[], T]) -> T:
         """boto3 cannot be cancelled, and may block for minutes: far longer than the lease."""
         outcome: futures.Future[T] = futures.Future()
 

@@ -9,8 +9,6 @@ If the work has only ever failed, a second line says so.
 `/metrics` has `Worker.metrics` in Prometheus's text format. The paths may have any prefix.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Awaitable, Callable
 from http import HTTPStatus

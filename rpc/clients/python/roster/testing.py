@@ -8,15 +8,13 @@ def test_work_counts():
 ```
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json
 import os
 from collections.abc import Awaitable
 from concurrent import futures
-from typing import TypeVar, cast
+from typing import cast
 
 from . import _forks
 from ._client import Client
@@ -36,8 +34,6 @@ from ._shard import (
 )
 
 __all__ = ["BaseFakeShard", "FakeShard", "FakeAsyncShard", "FakeWorker", "Throwaway"]
-
-_T = TypeVar("_T")
 
 
 class BaseFakeShard(BaseShard):
@@ -187,7 +183,7 @@ class FakeAsyncShard(BaseFakeShard, AsyncShard):
         await asyncio.sleep(0)
         return self._sleep(seconds)
 
-    async def wait_for(self, awaitable: Awaitable[_T]) -> _T:
+    async def wait_for[T](self, awaitable: Awaitable[T]) -> T:
         """Really waits, until `awaitable` has ended or the shard is revoked, lost or finished."""
         stopped: futures.Future[None] = futures.Future()
         self._waits.add(stopped)

@@ -283,16 +283,14 @@ def interrupt_at(count):
 
     It spares the first instruction of __exit__, which no code can protect.
 
-    Python 3.15 reports the return from a lock's __enter__, but handles no signal there.
-    Python 3.14 does handle one, and then leaves the lock taken.
+    CPython reports the return from a lock's __enter__, but handles no signal there.
     """
     points = itertools.count(1)
 
     def profile(frame, event, function):
         is_exit = frame.f_code is MemberHold.__exit__.__code__
         has_entered = event == "c_return" and function.__name__ == "__enter__"
-        is_deferred = has_entered and sys.version_info >= (3, 15)
-        is_point = event in ("call", "c_return") and not is_exit and not is_deferred
+        is_point = event in ("call", "c_return") and not is_exit and not has_entered
         if is_point and next(points) == count:
             raise KeyboardInterrupt
 

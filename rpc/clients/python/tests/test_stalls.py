@@ -238,6 +238,15 @@ class Stalls(unittest.TestCase):
         with self.worker(hang, 1):
             self.await_locations([body_of(hang)])
 
+    def test_an_idle_child_hides_no_hang_in_the_body_of_its_task_group(self):
+        async def work(shard):
+            async with asyncio.TaskGroup() as group:
+                group.create_task(shard.sleep(3600))
+                await query_async(self.database)
+
+        with self.worker(work, 1):
+            self.await_locations([body_of(query_async)])
+
     def test_a_task_outside_the_work_is_not_stalled(self):
         async def dispatch(shard):
             shard.save(1)
