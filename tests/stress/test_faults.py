@@ -246,6 +246,7 @@ class Snapshots(Scenario):
                 print(f"{phase.__name__}: {'done' if is_hit else 'too late'}", flush=True)
                 if is_hit:
                     break
+            assert is_hit, f"{phase.__name__}: all {self.ATTEMPTS} kills came after the phase"
 
 
 class Membership(Scenario):
