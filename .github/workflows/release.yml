@@ -17,9 +17,11 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
-    container: &debian
+    container:
       image: debian:12
       options: --init
+    env:
+      CC: clang-22 # the tools' GCC would write its own library path into the programs
     steps:
       - name: Update the libraries to bundle, and install git, so that the checkout is a clone
         run: |
@@ -28,7 +30,7 @@ jobs:
           apt-get install -y --no-install-recommends git ca-certificates
           git config --system --add safe.directory '*'
       - &checkout
-        uses: actions/checkout@v4
+        uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Check that the tag is the version of deploy/release/set-version
@@ -36,9 +38,8 @@ jobs:
         run: grep -F "project(roster VERSION ${GITHUB_REF_NAME#v} " CMakeLists.txt
       - uses: ./.github/actions/tools
       - run: deploy/package --release --out .build/files ${{ inputs.allow_outdated && '--allow-outdated' || '' }}
-      - run: deploy/need python3-pytest python3-pytest-xdist python3-prometheus-client
-      - run: /usr/bin/pytest -m slow tests/compatibility/test_architectures.py
-      - uses: actions/upload-artifact@v4
+      - run: deploy/python -m pytest -m slow tests/compatibility/test_architectures.py
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: .build/files
@@ -53,17 +54,19 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     environment: release
-    container: *debian
+    container: &python
+      image: python:3.15-bookworm
+      options: --init
     steps:
       - &install
-        name: Install Python, and git, so that the checkout is a clone
+        name: Install git, so that the checkout is a clone
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends python3 git ca-certificates
+          apt-get install -y --no-install-recommends git ca-certificates
           git config --system --add safe.directory '*'
       - *checkout
       - &download
-        uses: actions/download-artifact@v4
+        uses: actions/download-artifact@v8
         with:
           name: release
           path: .build/files
@@ -84,7 +87,7 @@ jobs:
     environment: release
     permissions:
       contents: write # the release's page
-    container: *debian
+    container: *python
     steps:
       - *install
       - *checkout
@@ -102,13 +105,13 @@ jobs:
     timeout-minutes: 60
     environment: release
     container:
-      image: debian:12
+      image: python:3.15-bookworm
       options: --init --privileged # Buildah creates namespaces
     steps:
       - *install
       - *checkout
       - *download
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
         with:
           version: v4.2.0
       - run: deploy/release/publish .build/files --step image ${{ vars.PUBLISH_OPTIONS }}
@@ -126,12 +129,12 @@ jobs:
     permissions:
       contents: read
       id-token: write # npm's trusted publishing
-    container: *debian
+    container: *python
     steps:
       - *install
       - *checkout
       - *download
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: deploy/release/publish .build/files --step node ${{ vars.PUBLISH_OPTIONS }}
@@ -148,6 +151,9 @@ jobs:
       - *install
       - *checkout
       - *download
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
       - run: deploy/release/publish .build/files --step java ${{ vars.PUBLISH_OPTIONS }}
         env:
           CENTRAL_USER: ${{ secrets.CENTRAL_USER }}
@@ -160,7 +166,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     environment: release
-    container: *debian
+    container: *python
     steps:
       - *install
       - *checkout
@@ -175,7 +181,7 @@ jobs:
     timeout-minutes: 60
     permissions:
       contents: write # Go's tags, the site's branch and the release's page
-    container: *debian
+    container: *python
     steps:
       - *install
       - *checkout

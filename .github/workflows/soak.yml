@@ -23,12 +23,12 @@ jobs:
           apt-get update
           apt-get install -y --no-install-recommends git ca-certificates
           git config --system --add safe.directory '*'
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/tools
       - run: tests/soak/run --minutes 120 ${{ matrix.kind }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: soak-${{ matrix.kind }}

@@ -19,30 +19,31 @@ jobs:
           apt-get update
           apt-get install -y --no-install-recommends git ca-certificates
           git config --system --add safe.directory '*'
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           fetch-depth: 0 # the lint compares the tree with release 0.1.0
       - uses: ./.github/actions/tools
       - run: .ci/run
       - run: deploy/site/build
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: logs
           path: .build/logs
           include-hidden-files: true
 
-  # Debian has no GCC 16, so the job above compiles everything with clang.
-  gcc:
+  # The Dockerfile and the published packages are compiled with Debian's clang.
+  clang:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     container:
-      image: gcc:16
+      image: python:3.15-bookworm
       options: --init --privileged
     steps:
       - run: git config --system --add safe.directory '*'
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: ROSTER_WERROR=ON deploy/build && tests/run
+      - run: .ci/full shipped_tests

@@ -13,7 +13,7 @@ jobs:
     outputs:
       steps: ${{ steps.list.outputs.steps }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: list
@@ -45,7 +45,7 @@ jobs:
           apt-get update
           apt-get install -y --no-install-recommends git ca-certificates
           git config --system --add safe.directory '*'
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/tools
@@ -60,7 +60,7 @@ jobs:
         run: |
           echo "$NAME: $OUTCOME" >>"$GITHUB_STEP_SUMMARY"
           [ "$OUTCOME" = success ] || echo "::warning::$NAME has failed. Read its log."
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: weekly-${{ matrix.name }}
           path: |
