@@ -3,7 +3,7 @@
 #   cmake --preset dev && cmake --build --preset dev && ctest --preset dev
 #
 # `cmake --list-presets` shows the other builds.
-cmake_minimum_required(VERSION 3.25...4.4) # a fresh Debian 12 has 3.25
+cmake_minimum_required(VERSION 4.4)
 project(roster VERSION 0.3.0 LANGUAGES C)
 
 set(oldest_GNU 16)
@@ -102,11 +102,7 @@ if(ROSTER_TESTS)
     target_compile_options(PkgConfig::CRITERION INTERFACE -O0 -U_FORTIFY_SOURCE
         "$<$<C_COMPILER_ID:GNU>:-Wno-format-truncation;--param=asan-instrumentation-with-call-threshold=0>")
     target_sources(PkgConfig::CRITERION INTERFACE ${PROJECT_SOURCE_DIR}/tests/harness/criterion_start.c)
-    # The tests import the distribution's packages, which another Python on PATH would not find.
-    set(Python3_ROOT_DIR /usr CACHE PATH "Prefix of the Python that runs the tests")
-    set(Python3_FIND_VIRTUALENV STANDARD)
-    set(Python3_FIND_UNVERSIONED_NAMES FIRST)
-    find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+    set(ROSTER_PYTHON ${PROJECT_SOURCE_DIR}/deploy/python CACHE FILEPATH "The Python that runs the tests")
     add_subdirectory(tests)
     add_subdirectory(jepsen)
 elseif(CMAKE_CROSSCOMPILING) # for tests/compatibility/test_architectures.py

@@ -152,7 +152,7 @@ class Demo:
         try:
             with self.http.open(request, timeout=10) as response:
                 return json.load(response)
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return None
 
     def read_table(self, group):

@@ -5,20 +5,8 @@ demo_consumer.py BOOTSTRAP-SERVERS CLIENT-ID
 
 import contextlib
 import sys
-import types
-
-# Under Python 3.12, Ubuntu 24.04's kafka-python cannot import this module of its own.
-if sys.version_info[:2] == (3, 12):
-    sys.modules["kafka.vendor.six.moves"] = types.SimpleNamespace(range=range)
 
 from kafka import KafkaConsumer, OffsetAndMetadata, errors
-
-
-def position_at(offset):
-    """Newer releases of kafka-python require a leader epoch, and older ones reject it."""
-    if "leader_epoch" in OffsetAndMetadata._fields:
-        return OffsetAndMetadata(offset, metadata="", leader_epoch=-1)
-    return OffsetAndMetadata(offset, metadata="")
 
 
 def consume(bootstrap_servers, client_id):
@@ -37,7 +25,7 @@ def consume(bootstrap_servers, client_id):
         polls += 1
         # A commit may fail during a rebalance or a failover. The next one replaces it.
         with contextlib.suppress(errors.KafkaError):
-            consumer.commit({partition: position_at(polls) for partition in consumer.assignment()})
+            consumer.commit(dict.fromkeys(consumer.assignment(), OffsetAndMetadata(polls)))
 
 
 if __name__ == "__main__":

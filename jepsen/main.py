@@ -103,13 +103,11 @@ def build_programs(build=None):
     if build is None:
         build = BUILD
         install_packages(*PACKAGES)
-        configure = '. tests/harness/builds.sh; configure release -B "$0" -DROSTER_TESTS=ON'
-        subprocess.run(["bash", "-ec", configure, build], cwd=ROOT, check=True)
-        subprocess.run(
-            ["cmake", "--build", build, "--target", *BUILD_TARGETS],
-            check=True,
-            stdout=subprocess.DEVNULL,
-        )
+        script = """
+            . tests/harness/builds.sh
+            configure release -B "$0" -DROSTER_TESTS=ON
+            cmake --build "$0" --target "$@" >/dev/null"""
+        subprocess.run(["bash", "-ec", script, build, *BUILD_TARGETS], cwd=ROOT, check=True)
     return pathlib.Path(build).resolve()
 
 

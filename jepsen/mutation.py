@@ -1,6 +1,6 @@
 """Applies mutations (tests/mutation) and expects runs of real nodes with faults to reveal them.
 
-    /usr/bin/python3 -m jepsen.mutation [--bugs 4,18] [--time SECONDS] [--runs N]
+    deploy/python -m jepsen.mutation [--bugs 4,18] [--time SECONDS] [--runs N]
 
 Each bug meets only the faults that it needs to show. Runs that have detected a bug are kept below
 .build/chaos as mutation-BUG. The exit status is 1 if a bug was not detected.
@@ -85,7 +85,7 @@ PLAN = {
 
 def parse_options(argv):
     parser = argparse.ArgumentParser(
-        prog="/usr/bin/python3 -m jepsen.mutation", description=__doc__.splitlines()[0]
+        prog="deploy/python -m jepsen.mutation", description=__doc__.splitlines()[0]
     )
     parser.add_argument("--bugs", default=",".join(map(str, PLAN)), help="numbers, with commas")
     parser.add_argument("--time", type=float, default=150)

@@ -26,9 +26,7 @@ GROUPS_MAX = 20  # each worker takes one of the switch's 64 ports
 
 
 def parse():
-    parser = argparse.ArgumentParser(
-        prog="/usr/bin/python3 -m jepsen.takeover", description=__doc__
-    )
+    parser = argparse.ArgumentParser(prog="deploy/python -m jepsen.takeover", description=__doc__)
     parser.add_argument("--faults", type=int, default=1000)
     parser.add_argument(
         "--groups",

@@ -2,7 +2,7 @@
 # It reads only the files, so the name does not depend on git, the folder or the compiler.
 #
 #   cmake -DVERSION=0.2.0 -DHEADER=FILE -P rpc/build_name.cmake
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 cmake_path(GET CMAKE_CURRENT_LIST_DIR PARENT_PATH root)
 
 file(GLOB_RECURSE sources RELATIVE ${root} ${root}/raftlog/* ${root}/rpc/base/* ${root}/rpc/kafka/*

@@ -2,7 +2,7 @@
 
 # Registers a run of pytest. Further arguments are pytest's, with paths from the current folder.
 function(python_test name label)
-    add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -m pytest ${ARGN}
+    add_test(NAME ${name} COMMAND ${ROSTER_PYTHON} -m pytest ${ARGN}
         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
     set_tests_properties(${name} PROPERTIES LABELS ${label})
 endfunction()

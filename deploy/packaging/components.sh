@@ -15,7 +15,9 @@ select_build() { # DIRECTORY
     build=$1
     grep -qs '^ROSTER_SANITIZE:BOOL=OFF' "$build/CMakeCache.txt" ||
         reject "$build is not a build of Roster without sanitizers; deploy/build makes one."
-    "$root/deploy/need" patchelf python3
+    "$root/deploy/need" patchelf
+    # For sbom and static-libraries. The Dockerfile's image has no Python of its own.
+    command -v python3 >/dev/null || "$root/deploy/need" python3
     sysroot=$(cmake_variable CMAKE_SYSROOT) # empty for a native build
     database=$sysroot/var/lib/dpkg
     # Any of the build's libraries shows its architecture, and where the others are.

@@ -18,10 +18,7 @@ END
 
 package_python() { # DIRECTORY
     local tools=$temporary/python
-    "$root/deploy/need" python3-venv
-    /usr/bin/python3 -m venv "$tools"
-    "$tools/bin/pip" install --quiet --disable-pip-version-check \
-        -r "$root/deploy/packaging/requirements.txt"
+    "$root/deploy/make-venv" "$tools" "$root/deploy/packaging/requirements.txt"
     "$tools/bin/python" -m build --quiet --no-isolation --outdir "$made" "$1"
 }
 

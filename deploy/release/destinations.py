@@ -2,12 +2,10 @@
 
 import hashlib
 import os
-import sys
 
 import project
 from release import GITHUB_TOKENS, SIGNING_SECRETS, Step, need, query, run
 
-TWINE_VERSION = "7.0.0"
 MAVEN_SIGN = "org.apache.maven.plugins:maven-gpg-plugin:3.2.8:sign"
 MAVEN_PUBLISH = "org.sonatype.central:central-publishing-maven-plugin:0.12.0:publish"
 MAVEN_SETTINGS = """\
@@ -53,11 +51,8 @@ def publish_chart(release):
 
 
 def publish_python(release):
-    tools = project.ROOT / f".cache/twine-{TWINE_VERSION}"
-    if not (tools / "bin/twine").exists():
-        need("python3-venv")
-        run(sys.executable, "-m", "venv", tools)
-        run(tools / "bin/pip", "install", "--quiet", f"twine=={TWINE_VERSION}")
+    tools = project.ROOT / ".cache/twine"
+    run(project.ROOT / "deploy/make-venv", tools, project.ROOT / "deploy/release/requirements.txt")
 
     # PyPI accepts the same file again, and rejects another one of that name. --skip-existing would
     # hide the difference.

@@ -97,7 +97,7 @@ class Program:
             try:
                 report = json.loads(line)
                 event, consumer = report.pop("event"), report.pop("who")
-            except (ValueError, KeyError, AttributeError, TypeError):
+            except ValueError, KeyError, AttributeError, TypeError:
                 self._log(f"not an event: {line!r}")
                 continue
             getattr(self, f"_on_{event}")(consumer, report)
@@ -197,7 +197,7 @@ class Program:
             try:
                 self.process.stdin.write(f"{line}\n".encode())
                 self.process.stdin.flush()
-            except (OSError, ValueError):
+            except OSError, ValueError:
                 pass  # the program has ended, which its reader reports
 
     def _signal(self, number):

@@ -175,7 +175,7 @@ class Lab(Cluster):
                 link.request(method, f"/v1/{path}", body and json.dumps(body), headers)
                 response = link.getresponse()
                 return response.status, json.loads(response.read() or "{}")
-            except (OSError, http.client.HTTPException):
+            except OSError, http.client.HTTPException:
                 return None, None
 
     # Processes

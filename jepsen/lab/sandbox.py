@@ -91,7 +91,7 @@ def _await_end(inside):
     """After Ctrl-C, gives the program time to end. A second Ctrl-C kills it."""
     try:
         return inside.wait(30)
-    except (subprocess.TimeoutExpired, KeyboardInterrupt):
+    except subprocess.TimeoutExpired, KeyboardInterrupt:
         inside.kill()
         return inside.wait()
 
@@ -128,6 +128,6 @@ def clean():
     return removed
 
 
-if __name__ == "__main__":  # /usr/bin/python3 -m jepsen.lab.sandbox COMMAND...
+if __name__ == "__main__":  # deploy/python -m jepsen.lab.sandbox COMMAND...
     enter()
     sys.exit(subprocess.call(sys.argv[1:]))

@@ -164,7 +164,7 @@ class Link(asyncio.Protocol):
             self.codec.response = frame
             self.codec.awaited = collections.deque([correlation])
             return getattr(self.codec, f"{name}_end")()
-        except (wire.WireError, UnicodeDecodeError):
+        except wire.WireError, UnicodeDecodeError:
             self.drop()
             raise Lost("garbled") from None
 
@@ -196,7 +196,7 @@ async def connect(place, node, address, timeout_s, client_id="test-client"):
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         await asyncio.wait_for(loop.sock_connect(sock, address), timeout_s)
         _, link = await loop.create_connection(lambda: Link(node, client_id), sock=sock, **tls)
-    except (OSError, asyncio.TimeoutError):
+    except OSError, asyncio.TimeoutError:
         sock.close()
         raise Lost("refused") from None
     except BaseException:

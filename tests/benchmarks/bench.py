@@ -1,6 +1,6 @@
 """Compares rosterd's speed with that of minimal programs, measured in turn in one run.
 
-    /usr/bin/python3 -m tests.benchmarks.bench [--build DIR] [--short] [--rounds N]
+    deploy/python -m tests.benchmarks.bench [--build DIR] [--short] [--rounds N]
 
 Absolute rates depend on the machine and on what else it does. The ratio of two rates that were
 measured one after the other hardly does. So only ratios are checked:

@@ -1,13 +1,13 @@
 """What a heartbeat, a commit and a start cost a node, counted: a busy machine changes nothing.
 
-    /usr/bin/python3 -m tests.benchmarks.cost [ROSTERD]    default: that of the preset `shipped`
+    deploy/python -m tests.benchmarks.cost [ROSTERD]    default: that of the preset `shipped`
 
 A Kafka client and workers send them to a cluster of one node, one request at a time. The node
 runs under callgrind, which counts its instructions, then with an allocator that counts its
 allocations. Its own log says how many batches and bytes it gave to the replicated log. cost.json
 has what each may cost. A start counts the instructions for each offset that it loads from the log,
 or from a snapshot. A commit on three nodes counts their system calls, under strace. The numbers
-hold for clang 22, with which the workflow compiles a release.
+hold for GCC 16.
 
 Exit status 1: something costs more. If a change is worth its price, write the new numbers there.
 """
@@ -279,7 +279,7 @@ def evaluate(costs):
 def main(program=BUILD / "shipped/server/rosterd"):
     costs = {}
     with tempfile.TemporaryDirectory() as directory:
-        # Debian 12's valgrind cannot read clang's debug information, and needs only the symbols.
+        # Debian 12's valgrind cannot read the debug information of a current compiler, and needs only the symbols.
         rosterd = pathlib.Path(directory, "rosterd")
         subprocess.run(["strip", "--strip-debug", "-o", rosterd, program], check=True)
         for operations in kafka_operations, worker_operations:

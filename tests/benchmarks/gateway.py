@@ -1,6 +1,6 @@
 """Measures what the gateway costs, side by side with direct connections.
 
-    /usr/bin/python3 -m tests.benchmarks.gateway [--binary ROSTERD]... [--seconds S] [--rounds N]
+    deploy/python -m tests.benchmarks.gateway [--binary ROSTERD]... [--seconds S] [--rounds N]
         [--only REGEX]
 
 One node stands in front of one broker: a real Kafka, and then a source and sink that does nothing
@@ -54,6 +54,7 @@ PORT = int(os.environ.get("ROSTER_LOAD_PORT", "24600"))
 CPUS = sorted(os.sched_getaffinity(0))
 TICKS_PER_S = os.sysconf("SC_CLK_TCK")
 PARTITIONS, CONNECTIONS = 4, 2
+FORKS = multiprocessing.get_context("fork")  # the pool then starts all its processes at once
 LARGE, SMALL = 500, 16  # records of 1,000 bytes in a batch
 LOADS = (
     "fetch, 4 MB a response",
@@ -223,9 +224,9 @@ def source(certificate):
         for process in processes:
             process.kill()
             process.join()
-        is_ready = multiprocessing.Event()
+        is_ready = FORKS.Event()
         processes.append(
-            multiprocessing.Process(
+            FORKS.Process(
                 target=play_source,
                 args=(certificate if has_tls else None, is_ready),
                 daemon=True,
@@ -523,7 +524,7 @@ def main():
     sys.stdout.reconfigure(line_buffering=True)
     with (
         tempfile.TemporaryDirectory() as directory,
-        concurrent.futures.ProcessPoolExecutor(CONNECTIONS + 1) as pool,
+        concurrent.futures.ProcessPoolExecutor(CONNECTIONS + 1, FORKS) as pool,
     ):
         pool.submit(int).result()  # forks its processes before any socket is open
         ca = certificates.Authority(directory)

@@ -1,6 +1,6 @@
 """Measures the worker port of three nodes with the shipped timeouts, in about four minutes.
 
-    /usr/bin/python3 -m tests.benchmarks.workers [--build DIR] [--binary ROSTERD] [--members N]
+    deploy/python -m tests.benchmarks.workers [--build DIR] [--binary ROSTERD] [--members N]
         [--groups N] [--session-ms N] [PART…]
 
 news   one of 1,000 waiting members hears of a new shard

@@ -1,14 +1,14 @@
 # shellcheck shell=bash disable=SC2034
 # Builds the presets of CMakePresets.json, for bash scripts that run in the root of the tree.
-# Installs the Debian packages that the tests need.
+# Installs the packages that the tests need.
+deploy/make-venv # first, so that a missing Python is reported at once
 . deploy/dependencies.sh
 dev=$PWD/.build/dev
 shipped=$PWD/.build/shipped
 
 [ "$CC" != clang-22 ] || build_tools+=(libclang-rt-22-dev llvm-22) # its sanitizers and symbolizer
 deploy/need "${build_tools[@]}" "${build_libraries[@]}" libcriterion-dev curl procps iproute2 strace \
-    gcc git libfaketime tzdata python3 python3-{pytest,pytest-xdist,jsonschema,prometheus-client} \
-    python3-{gevent,hypothesis,kafka,confluent-kafka,pyflakes}
+    gcc git libfaketime tzdata
 
 # CI compiles the server several times. With the cache, a machine compiles only what has changed
 # since its last run, wherever the clone lies.
@@ -21,11 +21,6 @@ fi
 configure() { # PRESET OPTION...
     cmake --preset "$@" -DROSTER_RAFT_SOURCE="$raft_source" \
         ${ROSTER_DEBUG:+"-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g -DNDEBUG"} >/dev/null
-}
-
-configure_shipped() {
-    deploy/need clang-22 libclang-rt-22-dev
-    configure shipped
 }
 
 # Prints the names of the tests that ctest selects by these options.
@@ -46,10 +41,10 @@ install_for() { # PRESET OPTION...
 
 # Prints the paths within the build that the selected tests have in their commands or environments.
 # ctest's own listing omits the command of a test whose program is not built yet. So this reads the
-# files that CMake writes for ctest, in which a test's lines contain ("NAME", or ([=[NAME]=] in 3.25.
+# files that CMake writes for ctest, in which a test's lines contain ("NAME".
 paths_used_by() { # PRESET OPTION...
     local build=$PWD/.build/$1
-    test_names "$@" | sed 's/.*/("&"\n([=[&]=]/' |
+    test_names "$@" | sed 's/.*/("&"/' |
         grep -rhF --include=CTestTestfile.cmake -f - "$build" |
         grep -o "$build/[^\";, ]*" | sed "s|^$build/||" | sort -u
 }
@@ -79,5 +74,5 @@ shipped_tests() {
 
 # Runs Python tests with the marker `slow`, which ctest leaves out.
 pytest_slow() { # BUILD ARGUMENT...
-    ROSTER_BUILD=$1 /usr/bin/python3 -m pytest -v -m slow "${@:2}"
+    ROSTER_BUILD=$1 deploy/python -m pytest -v -m slow "${@:2}"
 }

@@ -76,7 +76,7 @@ class Login:
             return {"auth_bytes": self.exchange.send(message.decode()).encode()}
         except StopIteration as end:
             user, last = end.value
-        except (Rejection, ValueError, KeyError, IndexError):
+        except Rejection, ValueError, KeyError, IndexError:
             user = None
         self.exchange, self.is_bare = None, False
         changes_user = self.user is not None and self.user != user

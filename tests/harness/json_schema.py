@@ -4,6 +4,7 @@
 import re
 
 import jsonschema
+import referencing.jsonschema
 
 Standard = jsonschema.Draft202012Validator
 Validator = jsonschema.validators.extend(
@@ -33,18 +34,20 @@ def check_keywords(schema):
 
 class Schemas:
     def __init__(self, document):
-        self.resolver = jsonschema.RefResolver("", document)
+        root = referencing.jsonschema.DRAFT202012.create_resource(document)
+        self.resolver = referencing.Registry().resolver_with_root(root)
+        self.validator = Validator(document, format_checker=FORMATS)
         for schema in document["components"]["schemas"].values():
             check_keywords(schema)
 
     def resolve(self, node):
         """Follows references, and returns the part of the document at which they end."""
         while "$ref" in node:
-            _, node = self.resolver.resolve(node["$ref"])
+            node = self.resolver.lookup(node["$ref"]).contents
         return node
 
     def errors(self, schema, value):
         """Returns a line for each violation."""
         check_keywords(schema)
-        validator = Validator(schema, resolver=self.resolver, format_checker=FORMATS)
+        validator = self.validator.evolve(schema=schema)  # References still begin at the document.
         return [f"{error.json_path}: {error.message}" for error in validator.iter_errors(value)]

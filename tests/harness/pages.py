@@ -24,6 +24,7 @@ import select
 import shlex
 import signal
 import subprocess
+import sys
 import unittest
 
 from tests.harness import machine, timing
@@ -137,7 +138,7 @@ class Shell(contextlib.AbstractContextManager):
         self.directory = pathlib.Path(directory)
         # The programs would take the tests' own variables for settings.
         inherited = {k: v for k, v in os.environ.items() if not k.startswith("ROSTER_")}
-        programs = [os.path.dirname(ROSTERD), os.path.dirname(ROSTERCTL)]
+        programs = map(os.path.dirname, (ROSTERD, ROSTERCTL, sys.executable))
         self.process = subprocess.Popen(
             [*ISOLATE, "bash"] if is_isolated else ["bash"],
             cwd=directory,

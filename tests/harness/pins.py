@@ -1,6 +1,5 @@
-"""Installs a set of packages from tests/pins. Callers that share a directory must take turns."""
+"""Installs a set of packages from tests/pins."""
 
-import pathlib
 import shutil
 import subprocess
 
@@ -8,7 +7,8 @@ from tests.harness import toolchains
 from tests.harness.programs import ROOT
 
 PINS = ROOT / "tests/pins"
-MAKE_VENV = PINS / "make-venv"
+MAKE_VENV = ROOT / "deploy/make-venv"
+PYTHON_VERSION = (ROOT / ".python-version").read_text().strip()
 
 
 def requirements(name):
@@ -17,12 +17,11 @@ def requirements(name):
 
 def install_python(name, venv):
     subprocess.run([MAKE_VENV, venv, requirements(name)], check=True)
-    pip = pathlib.Path(venv) / "bin/pip"
-    subprocess.run([pip, "install", "--quiet", "-r", requirements(name)], check=True)
 
 
 def install_node(name, folder):
-    """Fills folder/node_modules, unless that was done with the same lock file."""
+    """Fills folder/node_modules, unless that was done with the same lock file. Callers that share
+    a folder must take turns."""
     lock = (PINS / name / "package-lock.json").read_text()
     stamp = folder / "node_modules/.installed"
     if stamp.exists() and stamp.read_text() == lock:

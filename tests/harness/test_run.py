@@ -6,6 +6,7 @@ import pathlib
 import re
 import shutil
 import subprocess
+import sys
 
 import pytest
 
@@ -21,7 +22,7 @@ COPIED = (
     "tests/harness/summary.py",
 )
 PROJECT = """
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(small NONE)
 enable_testing()
 add_custom_target(rosterd test ! -e ${PROJECT_SOURCE_DIR}/broken)
@@ -40,6 +41,7 @@ test(cluster.long integration true)
 test(cluster.longer integration true)
 """
 FAKED = (
+    "deploy/make-venv",
     "deploy/need",
     "deploy/source",
     "tests/simulation/cluster/agree.py",
@@ -60,6 +62,7 @@ def run(tmp_path):
         shutil.copy(ROOT / name, tmp_path / name)
     for name in FAKED:
         (tmp_path / name).symlink_to("/bin/echo" if name.endswith("sim_random") else "/bin/true")
+    (tmp_path / "deploy/python").symlink_to(os.path.realpath(sys.executable))
     with open(tmp_path / "tests/harness/builds.sh", "a") as builds:
         builds.write("pytest_slow() { true; }\n")
 

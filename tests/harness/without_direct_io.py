@@ -1,4 +1,4 @@
-#!/usr/bin/python3 -S
+#!/usr/bin/env -S python3.15 -S
 """Runs a command as on a file system without O_DIRECT, in the same process.
 
     without_direct_io.py COMMAND...

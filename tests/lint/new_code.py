@@ -1,6 +1,6 @@
 """Lints each file that release 0.1.0 lacks, and checks the types of those that are no tests.
 
-    /usr/bin/python3 -m tests.lint.new_code
+    deploy/python -m tests.lint.new_code
 
 Older files are exempt, unless another step checks them: tests/lint/tidy has the C sources of the
 programs, tests/lint/style the shell scripts, and test_libraries.py::test_lint the libraries.

@@ -2,7 +2,7 @@
 
 After a change of one of those, this rewrites the pages:
 
-    BLESS=1 /usr/bin/pytest tests/lint/test_generated.py
+    BLESS=1 deploy/python -m pytest tests/lint/test_generated.py
 """
 
 import json

@@ -18,7 +18,7 @@ TYPED = "// @ts-check\n/** @param {number} a */\nexport const twice = (a) => %s;
 SAMPLES = [
     ("tests/a.c", C % "0", C % "(a ? 1 : 0)", "avoid-nested-conditional-operator"),
     ("tests/a.py", "def f(a):\n    return a\n", "import os\n", "F401"),
-    ("tests/script", "#!/usr/bin/python3\n", "#!/usr/bin/python3\nimport os\n", "F401"),
+    ("tests/script", "#!/usr/bin/env python3\n", "#!/usr/bin/env python3\nimport os\n", "F401"),
     ("a.py", "def f(a: int) -> int:\n    return a\n", "def f(a):\n    return a\n", "untyped-def"),
     ("tests/a.mjs", "export const f = (a) => a;\n", "const unused = 1;\n", "no-unused-vars"),
     ("a.mjs", TYPED % "2 * a", TYPED % "a.length", "TS2339"),

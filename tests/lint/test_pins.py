@@ -11,7 +11,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 def tracked(*patterns):
     names = subprocess.check_output(["git", "ls-files", *patterns], cwd=ROOT, text=True)
     assert names, f"No file matches {patterns}."
-    return [ROOT / name for name in names.splitlines()]
+    return [ROOT / name for name in names.splitlines() if (ROOT / name).is_file()]
 
 
 def lines_of(*patterns):
@@ -30,11 +30,17 @@ def test_requirements_have_exact_versions():
 def test_pip_chooses_no_versions():
     command = r"""bin/pip"?\)?,? "?install"""
     is_pinned = r"-r\b|--no-deps|--no-index|PIP_CONSTRAINT"
-    lines = lines_of(
-        "tests", "jepsen", "deploy/site", "deploy/packaging", ":!tests/lint/test_pins.py"
-    )
+    lines = lines_of("tests", "jepsen", "deploy", ":!tests/lint/test_pins.py")
     found = [(file, line) for file, line in lines if re.search(command, line)]
     assert [(file, line) for file, line in found if not re.search(is_pinned, line)] == []
+
+
+def test_one_version_of_python_is_named():
+    wanted = (ROOT / ".python-version").read_text().strip()
+    mention = r"(?i)(?<![\w-])python(?:[ :=]|\s*=\s*\">=)?(3\.\d+)"
+    lines = lines_of(":!docs/CHANGELOG.md", ":!docs/reference/benchmarks.*", ":!*corpus/*")
+    found = {(file, version) for file, line in lines for version in re.findall(mention, line)}
+    assert {(file, version) for file, version in found if version != wanted} == set()
 
 
 def test_each_package_json_has_a_current_lock_file():

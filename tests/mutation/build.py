@@ -79,9 +79,13 @@ def build(bug, targets, place=PLACE, texts=None):
         raise Inconclusive(error) from None
     commands = [["cmake", "--build", made, "-j", "2", "--target", *sorted(targets)]]
     if bug == 0 or not (made / "build.ninja").exists():
-        # The copy has no .cache, and would download the source again.
+        # The copy has no .cache, and would download the source and the Python packages again.
         yyjson = subprocess.check_output([ROOT / "deploy/source", "yyjson"], text=True).strip()
-        options = [*CMAKE_OPTIONS, f"-DROSTER_YYJSON_SOURCE={yyjson}"]
+        options = [
+            *CMAKE_OPTIONS,
+            f"-DROSTER_YYJSON_SOURCE={yyjson}",
+            f"-DROSTER_PYTHON={ROOT}/deploy/python",
+        ]
         commands.insert(0, ["cmake", "-S", tree, "-B", made, *options])
     # With relative paths, the builds in all places share their cache entries.
     environment = {**os.environ, "CCACHE_BASEDIR": str(place), "CCACHE_NOHASHDIR": "1"}

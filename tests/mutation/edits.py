@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3.15
 """The mutations, as edits of the product's text. They stand in edits.txt:
 
     6 server/core/state/apply/apply_offsets.c: commits of an older generation are applied

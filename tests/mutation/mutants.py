@@ -1,10 +1,10 @@
 """Makes small changes to the riskiest files, one at a time, and lists those that no test detects.
 
-    /usr/bin/python3 -m tests.mutation.mutants SEED COUNT [AREA...]
+    deploy/python -m tests.mutation.mutants SEED COUNT [AREA...]
         makes so many random changes
-    /usr/bin/python3 -m tests.mutation.mutants all [AREA...]
+    deploy/python -m tests.mutation.mutants all [AREA...]
         makes all, without the long tests
-    /usr/bin/python3 -m tests.mutation.mutants rerun OUTPUT
+    deploy/python -m tests.mutation.mutants rerun OUTPUT
         repeats the survivors of a saved run
 
 areas.py lists the files and their tests. A change swaps an operator or leaves out a call. The

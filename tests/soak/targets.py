@@ -93,7 +93,7 @@ def sanitized_simulations():
 
 def model_tests():
     path = "tests/integration/model/test_random.py"
-    pytest = "env ROSTER_BUILD={build} ROSTER_FULL=1 ROSTER_SEED={seed} /usr/bin/pytest"
+    pytest = "env ROSTER_BUILD={build} ROSTER_FULL=1 ROSTER_SEED={seed} deploy/python -m pytest"
     for name in re.findall(r"def test_(\w+)", (ROOT / path).read_text()):
         command = f"{pytest} {path}::Random::test_{name}"
         yield Target(f"model.{name}", "server/rosterd", command, timeout_s=3600)
@@ -101,7 +101,7 @@ def model_tests():
 
 def controls():
     env = "env ROSTER_BUILD={build} ROSTER_FULL=1 ROSTER_SEED={seed}"
-    test = "/usr/bin/pytest -s -m slow tests/compatibility/clients/controls -k test_random"
+    test = "deploy/python -m pytest -s -m slow tests/compatibility/clients/controls -k test_random"
     # The replay does not overwrite the records of the failure.
     command = f"{env} ROSTER_RECORDS={{results}} {test}"
     return Target("controls.random", "server/rosterd", command, 3600, f"{env} {test}")

@@ -77,7 +77,7 @@ def keep_sending(streams):
                 has_advanced = True
             except BlockingIOError:
                 pass
-            except (OSError, StopIteration):
+            except OSError, StopIteration:
                 selector.unregister(sock)
         yield has_advanced
 

@@ -55,6 +55,7 @@ RATIO_MOST, MOMENT_S = 1.5, 0.1
 NEW_CLIENTS = 10  # during a flood, at least
 KAFKAJS_MEMBERS, KAFKAJS_TIMEOUTS_MOST = 20, 2
 RESET = struct.pack("ii", 1, 0)
+FORKS = multiprocessing.get_context("fork")  # an SSLContext cannot be pickled
 
 
 class Secured(Cluster):
@@ -278,8 +279,8 @@ def run_attack(port, hello, count, waits, is_over, opened, addresses=4):
 
 def under_attack(run, cluster, name, count, waits):
     leader, context = cluster.wait_leader(), context_of(run)
-    is_over, opened = multiprocessing.Event(), multiprocessing.RawValue("q")
-    attacker = multiprocessing.Process(
+    is_over, opened = FORKS.Event(), FORKS.RawValue("q")
+    attacker = FORKS.Process(
         target=run_attack,
         daemon=True,
         args=(TLS_PORT + leader, hello_of(context), count, waits, is_over, opened),
@@ -374,9 +375,9 @@ def probes(run):
         with Secured(
             1, run, **{"admin.security.protocol": "SASL_SSL", "scram.bootstrap.file": users}
         ):
-            is_over, opened = multiprocessing.Event(), multiprocessing.RawValue("q")
+            is_over, opened = FORKS.Event(), FORKS.RawValue("q")
             attackers = [
-                multiprocessing.Process(target=target, daemon=True, args=args)
+                FORKS.Process(target=target, daemon=True, args=args)
                 for target, args in (
                     (guess, (context, addresses, is_over)),
                     (

@@ -25,7 +25,7 @@ from tests.benchmarks.generator import ROOT, Generator, Programs, need, pairs
 from tests.harness import toolchains
 
 toolchains.require("go")
-need("python3-psutil", "python3-prometheus-client", "python3-matplotlib", "ca-certificates")
+need("ca-certificates")
 
 import psutil
 
@@ -93,7 +93,7 @@ def build(folder):
             [
                 "bash",
                 "-ec",
-                ". tests/harness/builds.sh; configure_shipped; ninja -C "
+                ". tests/harness/builds.sh; configure shipped; ninja -C "
                 '"$shipped" rosterd roster_load floor_echo floor_commit',
             ],
             cwd=ROOT,

@@ -1,6 +1,6 @@
 """Times each feature through each interface, at a usual size and at ten times that.
 
-    /usr/bin/python3 -m tests.benchmarks.features [--scale X] [--by COLUMN] [--list] [PATTERN]
+    deploy/python -m tests.benchmarks.features [--scale X] [--by COLUMN] [--list] [PATTERN]
 
 PATTERN is a regular expression that selects cases by their names, such as 'shards: rosterctl'.
 cases.py has the states and the cases. One node holds each state, so replication is not included.

@@ -7,6 +7,7 @@ import pathlib
 import re
 import signal
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -20,7 +21,7 @@ from tests.integration.libraries import projects
 
 # These examples need no installation, which takes a minute for Python.
 IN_TREE = {
-    "python": ["/usr/bin/python3", str(programs.ROOT / "rpc/clients/python/example.py")],
+    "python": [sys.executable, str(programs.ROOT / "rpc/clients/python/example.py")],
     "node": ["node", str(programs.ROOT / "rpc/clients/node/example.mjs")],
 }
 HEARTBEATS = 100

@@ -11,19 +11,19 @@ import pathlib
 import re
 import shutil
 import subprocess
+import sys
 
 from tests.harness import pins, toolchains
 
 HERE = pathlib.Path(__file__).resolve().parent
 CACHE = HERE.parents[2] / ".cache" / "clients"
 WITH_PACKAGES = ["env", f"PYTHONPATH={HERE.parents[2]}"]  # Python clients import program.py
-DEBIAN_PYTHON = "/usr/bin/python3"
+DEBIAN_PYTHON = "/usr/bin/python3"  # only it finds the clients that Debian packages
 NEED = HERE.parents[2] / "deploy/need"
 
 # Maps a tool, or a file of it, to the packages that bring it to Debian 12. The other tools are
 # toolchains.
 PACKAGES = {
-    "python3": ["python3", "python3-venv"],
     "cc": ["gcc", "libc6-dev"],
     "g++": ["g++"],
     "make": ["make"],
@@ -65,15 +65,11 @@ class Client:
         return CACHE / (self.package or self.name)
 
 
-def _pip(name, *options):
+def _pip(name):
     venv = CACHE / name
     return [
         (HERE, ["rm", "-rf", str(venv)]),
         (HERE / name, [str(pins.MAKE_VENV), str(venv), "requirements.txt"]),
-        (
-            HERE / name,
-            [str(venv / "bin/pip"), "install", "--quiet", *options, "-r", "requirements.txt"],
-        ),
     ]
 
 
@@ -127,7 +123,6 @@ def _node_rdkafka(name, package, *settings):
         [
             "node",
             "npm",
-            "python3",
             "make",
             "g++",
             "/usr/include/openssl/ssl.h",
@@ -190,7 +185,7 @@ def _librdkafka():
     """librdkafka has no registry of its own; Confluent's wheel brings the current release.
     librdkafka.so.1 is the name by which kcat looks for it."""
     return [
-        *_pip("librdkafka", "--target", str(LIBRDKAFKA.parent)),
+        *_pip("librdkafka"),
         (HERE, ["sh", "-c", f"ln -sf {LIBRDKAFKA}/librdkafka-*.so.1 {LIBRDKAFKA}/librdkafka.so.1"]),
         (
             HERE / "librdkafka",
@@ -207,7 +202,9 @@ def _librdkafka():
     ]
 
 
-LIBRDKAFKA = CACHE / "librdkafka" / "wheel" / "confluent_kafka.libs"
+LIBRDKAFKA = (
+    CACHE / f"librdkafka/lib/python{pins.PYTHON_VERSION}/site-packages/confluent_kafka.libs"
+)
 LIBRDKAFKA_TOOLS = ["cc", "cmake", "make", "/usr/include/librdkafka/rdkafka.h"]
 
 MORE = [
@@ -221,7 +218,7 @@ MORE = [
     ),
     Client(
         "kcat",
-        [*WITH_PACKAGES, DEBIAN_PYTHON, f"{HERE}/kcat/client.py"],
+        [*WITH_PACKAGES, sys.executable, f"{HERE}/kcat/client.py"],
         ["pattern", "pattern-late", "static", "static-closed", "failover", "return"],
         [*LIBRDKAFKA_TOOLS, "kcat"],
         _librdkafka(),
@@ -265,10 +262,10 @@ MORE = [
     ),
     Client(
         "kafka-python-2.0.2",
-        _python("kafka-python-2.0.2", "kafka-python"),
+        [*WITH_PACKAGES, DEBIAN_PYTHON, f"{HERE}/kafka-python/client.py"],
         ["commit", "pattern", "pattern-late", "failover", "return"],
-        ["python3"],
-        _pip("kafka-python-2.0.2"),
+        ["/usr/lib/python3/dist-packages/kafka"],  # PyPI's does not run on a current Python
+        source="kafka-python",
         notes=["has no static members"],
     ),
     Client("aiokafka", _python("aiokafka", "aiokafka"), ALL, steps=_pip("aiokafka")),
@@ -361,7 +358,7 @@ CLICKHOUSE = Client(
     "clickhouse",
     [*WITH_PACKAGES, f"{CACHE}/clickhouse/bin/python", f"{HERE}/clickhouse/ingest.py"],
     [],
-    steps=_pip("clickhouse", "--no-compile"),
+    steps=_pip("clickhouse"),
 )
 
 # The clients that test_common runs, and those of test_all. clients.md has
@@ -390,7 +387,7 @@ DEBIAN = [
     ),
     Client(
         "kcat",
-        [*WITH_PACKAGES, DEBIAN_PYTHON, f"{HERE}/kcat/client.py"],
+        [*WITH_PACKAGES, sys.executable, f"{HERE}/kcat/client.py"],
         ["pattern", "pattern-late", "static", "static-closed", "failover", "return"],
         ["kcat"],
     ),
@@ -418,14 +415,6 @@ def install_tools(clients):
 
 
 def _is_there(tool):
-    if tool == "python3":  # Debian has a package of its own for making virtual environments
-        return (
-            shutil.which(DEBIAN_PYTHON) is not None
-            and subprocess.run(
-                [DEBIAN_PYTHON, "-c", "import ensurepip"], capture_output=True, check=False
-            ).returncode
-            == 0
-        )
     return shutil.which(tool) is not None or pathlib.Path(tool).exists()
 
 
@@ -475,7 +464,7 @@ def _mark(client):
     """A digest of the client's files and of the commands that install it."""
     digest = hashlib.sha256(repr(client.steps).encode())
     if any(str(pins.MAKE_VENV) in command for _, command in client.steps):
-        digest.update((HERE.parents[1] / "pins/.python-version").read_bytes())
+        digest.update(pins.PYTHON_VERSION.encode())
     for folder in (HERE / client.place().name, *(HERE / shared for shared in _shared(client))):
         for path in sorted(folder.rglob("*")):
             if path.is_file() and "__pycache__" not in path.parts:

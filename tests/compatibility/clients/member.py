@@ -75,7 +75,7 @@ class Member:
         try:
             report = json.loads(line)
             event = report.pop("event")
-        except (ValueError, KeyError):
+        except ValueError, KeyError:
             event, report = "error", {"code": None, "text": f"not an event: {line!r}"}
         entry = self.record.add(event, **{**report, "member": self.name})
         if event == "ready":

@@ -29,7 +29,7 @@ protocol. The same clients also read records [through the gateway](../guides/gat
 The clients also have [known faults](../getting-started/kafka.md#known-faults-of-clients).
 
 The [client tests](../../tests/compatibility/clients/README.md) generate this page
-(`BLESS=1 /usr/bin/pytest -m slow tests/compatibility/clients -k "test_all or test_random"`).
+(`BLESS=1 deploy/python -m pytest -m slow tests/compatibility/clients -k "test_all or test_random"`).
 Do not edit it by hand.
 
 """

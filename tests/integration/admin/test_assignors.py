@@ -63,14 +63,13 @@ class Assignors(http_api.AdminTest):
     def described(self):
         """The state and the assignments that a tool gets from DescribeGroups."""
         with contextlib.closing(
-            kafka.KafkaAdminClient(
-                bootstrap_servers=self.cluster.bootstrap(), api_version=(2, 1, 0)
-            )
+            kafka.KafkaAdminClient(bootstrap_servers=self.cluster.bootstrap(), api_version=(2, 1))
         ) as admin:
-            (group,) = admin.describe_consumer_groups(["g"])
-        return group.state, sorted(
-            [p for _, listed in member.member_assignment.assignment for p in listed]
-            for member in group.members
+            group = admin.describe_groups(["g"])["g"]
+        assignments = [member["member_assignment"] for member in group["members"]]
+        return group["group_state"], sorted(
+            [p for topic in assignment["assigned_partitions"] for p in topic["partitions"]]
+            for assignment in assignments
         )
 
     def test_librdkafka_with_cooperative_sticky(self):

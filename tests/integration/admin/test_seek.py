@@ -24,7 +24,7 @@ class Consumer(threading.Thread):
             "jobs",
             bootstrap_servers=self.servers,
             group_id="g",
-            api_version=(2, 1, 0),
+            api_version=(2, 1),
             auto_commit_interval_ms=50,
             heartbeat_interval_ms=100,
             session_timeout_ms=60000,
@@ -194,7 +194,7 @@ class Seek(http_api.AdminTest):
         consumer = kafka.KafkaConsumer(
             bootstrap_servers=self.cluster.bootstrap(),
             group_id="g",
-            api_version=(2, 1, 0),
+            api_version=(2, 1),
             enable_auto_commit=False,
         )
         consumer.assign([kafka.TopicPartition("jobs", 0)])

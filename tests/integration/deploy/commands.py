@@ -125,7 +125,7 @@ def run_isolated(prepare, play, cgroups, network=contextlib.nullcontext):
     # The build of the preset `dev` has sanitizers, and cannot be packaged.
     build = os.environ.get("ROSTER_BUILD") or pathlib.Path(run(f"{ROOT}/deploy/build")).parents[1]
     build = pathlib.Path(build).resolve()
-    run(f"{ROOT}/deploy/need iproute2 python3-confluent-kafka tini")
+    run(f"{ROOT}/deploy/need iproute2 tini")
     work = tempfile.mkdtemp(prefix="roster-deploy.", dir="/var/tmp")
     log_progress(f"files and logs are in {work}")
     path = f"{build}/server:{os.environ['PATH']}"

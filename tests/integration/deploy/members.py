@@ -5,6 +5,8 @@ default length."""
 import json
 import threading
 
+from confluent_kafka import Consumer, KafkaException
+
 from tests.integration.deploy.commands import attempt, run, log_progress, spawn, wait
 
 MEMBERS, PARTITIONS = 3, 6
@@ -41,8 +43,6 @@ class Members:
 
     def consume(self, bootstrap):
         """Reads each offset before it commits the next, which would hide a loss."""
-        from confluent_kafka import Consumer, KafkaException  # main() has installed it by now
-
         consumer = Consumer(
             {
                 "bootstrap.servers": bootstrap,

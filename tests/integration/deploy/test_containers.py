@@ -13,6 +13,7 @@ import pathlib
 import re
 
 import pytest
+from confluent_kafka.admin import AdminClient
 
 from tests.integration.deploy.commands import (
     ROOT,
@@ -135,8 +136,6 @@ def expect_work(*names):
 
 
 def check_host_ports():
-    from confluent_kafka.admin import AdminClient  # run_isolated() has installed it by now
-
     def brokers(client):
         return {i: (at.host, at.port) for i, at in client.list_topics(timeout=120).brokers.items()}
 

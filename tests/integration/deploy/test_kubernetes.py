@@ -17,6 +17,7 @@ import socket
 import time
 
 import pytest
+import yaml
 
 from tests.harness import apis, s3, timing, wire
 from tests.harness.certificates import Authority, read
@@ -59,7 +60,7 @@ CTL = "kubectl exec -i roster-1 -- rosterctl --timeout 120s"
 def prepare(build):
     kube.fetch()
     conda(s3.PACKAGE)
-    run(f"{ROOT}/deploy/need curl python3-yaml")
+    run(f"{ROOT}/deploy/need curl")
     run(f"{ROOT}/deploy/package --build {build} --out . image chart")
 
 
@@ -156,8 +157,6 @@ def wrong_values():
 
 def template():
     """with cert-manager and named secrets, every rendering is the same"""
-    import yaml  # prepare() has installed it by now
-
     text = run(TEMPLATE)
     assert text == run(TEMPLATE)
     # An empty variable would override the secret's endpoint.
@@ -171,8 +170,6 @@ def template():
 
 def monitoring():
     """the chart brings the dashboard, and the alerts with links to the runbook"""
-    import yaml
-
     text = run(
         f"{TEMPLATE} -s templates/monitoring.yaml --set=monitoring.{{labels.a,userSecret}}=b "
         "--set=monitoring.{podMonitor,rules,dashboard}=true --set monitoring.runbookUrl=http://r"
@@ -213,8 +210,6 @@ def form(store):
 
 def scrape(authority):
     """/metrics responds to a call as the PodMonitor describes it, and none without the login"""
-    import yaml
-
     text = run(
         f"helm template roster {CHART} {NAMED} -s templates/monitoring.yaml -f -",
         json.dumps(

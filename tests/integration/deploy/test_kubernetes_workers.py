@@ -68,7 +68,8 @@ def prepare(build):
     package = STEPS[0].command.replace("--arch amd64", f"--build {build} --out .build/packages")
     run(f"{ROOT}/{package}")
     configure_buildah()
-    # The workers' base image has no C library. The consumers' adds this machine's Python and curl.
+    run(f"{ROOT}/deploy/need python3-confluent-kafka")
+    # The workers' base image has no C library. The consumers' adds Debian's Python and curl.
     run(f"""container=$(buildah from scratch); top=$(buildah mount $container)
         install -D /bin/busybox $top/bin/busybox; chroot $top /bin/busybox --install -s /bin
         buildah commit $container busybox

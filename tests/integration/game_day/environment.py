@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 
-from tests.harness import pins, timing
+from tests.harness import timing
 from tests.harness.metrics import Metrics
 from tests.harness.programs import ROOT, ROSTERCTL
 from tests.harness.timing import wait_until
@@ -33,15 +33,6 @@ SETTINGS = {
     "disk.free.min.bytes": 32 << 20,
 }
 SUPERVISOR = 'cd "$0"; trap exit TERM; while :; do "$@"; sleep 2; done'
-# Debian's confluent-kafka predates KIP-848.
-CURRENT_CLIENT = ROOT / ".cache/game_day/venv"
-
-
-def install():
-    testbed.install()
-    requirements = ROOT / "tests/compatibility/clients/confluent-kafka/requirements.txt"
-    subprocess.run([pins.MAKE_VENV, CURRENT_CLIENT, requirements], check=True)
-    subprocess.run([CURRENT_CLIENT / "bin/pip", "install", "-q", "-r", requirements], check=True)
 
 
 class Nodes(testbed.Nodes):
@@ -224,9 +215,7 @@ class Group:
         topics = topics or [self.day.orders]
         self.shards = {f"{topic}/{p}" for topic in topics for p in range(PARTITIONS)}
         common = {"topics": topics, "group_id": self.name, "bootstrap_servers": self.day.bootstrap}
-        is_kip_848 = settings.get("group_protocol") == "consumer"
-        python = CURRENT_CLIENT / "bin/python" if is_kip_848 else sys.executable
-        return self.spawn(python, APPLICATION, "consumer", json.dumps(common | settings))
+        return self.spawn(sys.executable, APPLICATION, "consumer", json.dumps(common | settings))
 
     def roll_over(self):
         """Adds a shard to the group's stream. It is the child of the last one, if there is one."""

@@ -11,9 +11,9 @@ import time
 
 import pytest
 
-from tests.harness import programs
 from tests.integration.game_day import cluster_incidents, group_incidents, healthy
-from tests.integration.game_day.environment import THRESHOLD_S, Day, Group, install
+from tests.integration.game_day.environment import THRESHOLD_S, Day, Group
+from tests.integration.gateway import testbed
 
 pytestmark = [
     pytest.mark.slow,
@@ -36,8 +36,7 @@ def play(day, incident):
 
 @pytest.fixture(scope="module")
 def day(request):
-    programs.need("python3-confluent-kafka")
-    install()
+    testbed.install()
     selected = [item.name for item in request.session.items]
     with Day(request.config.option) as day, concurrent.futures.ThreadPoolExecutor(64) as pool:
         try:

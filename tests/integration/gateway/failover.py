@@ -7,7 +7,7 @@ arrive as often, from a Java producer that takes the same way. Each fault hits t
 coordinates the direct groups, and then Roster's leader. The tables have medians and ranges. Run it
 on a machine that does nothing else.
 
-    ROSTER_BUILD=.build/release /usr/bin/python3 -m tests.integration.gateway.failover
+    ROSTER_BUILD=.build/release deploy/python -m tests.integration.gateway.failover
 """
 
 import argparse

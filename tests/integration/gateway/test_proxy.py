@@ -48,7 +48,7 @@ def is_closed(connection):
     """Waits for the end, and fails if a byte comes before it."""
     try:
         return connection.socket.recv(1) == b""
-    except (ConnectionError, ssl.SSLError):
+    except ConnectionError, ssl.SSLError:
         return True
 
 

@@ -1,7 +1,7 @@
 """Runs unmodified programs on a real Kafka, through three nodes of Roster or directly.
 
 Each module of scenarios/ is a test; testbed.py describes them. The short form runs those with
-IS_SHORT, smaller and concurrently. `/usr/bin/pytest --help` lists more options. The logs stay in
+IS_SHORT, smaller and concurrently. `deploy/python -m pytest --help` lists more options. The logs stay in
 .cache/gateway.
 """
 

@@ -8,13 +8,13 @@ python_test(libraries.leases integration ${clients}/python/tests/test_pid_1.py
     ${clients}/python/tests/test_threads.py)
 python_test(libraries.routing integration ${clients}/python/tests/test_routing.py)
 python_test(libraries.stalls integration ${clients}/python/tests/test_stalls.py)
-add_test(NAME libraries.conformance COMMAND ${Python3_EXECUTABLE} ${clients}/conformance/run
-    -- ${Python3_EXECUTABLE} ${clients}/python/tests/counter.py)
+add_test(NAME libraries.conformance COMMAND ${ROSTER_PYTHON} ${clients}/conformance/run
+    -- ${ROSTER_PYTHON} ${clients}/python/tests/counter.py)
 python_test(libraries.page integration test_page.py test_readme.py)
 set_tests_properties(libraries.page libraries.python libraries.processes libraries.conformance
     libraries.leases libraries.routing libraries.stalls PROPERTIES TIMEOUT 600 LABELS integration
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;PYTHONPATH=${clients}/python")
-add_test(NAME libraries.work COMMAND ${Python3_EXECUTABLE} ${clients}/conformance/run --supervisor
+add_test(NAME libraries.work COMMAND ${ROSTER_PYTHON} ${clients}/conformance/run --supervisor
     -- ${CMAKE_CURRENT_SOURCE_DIR}/work_counter)
 set_tests_properties(libraries.work PROPERTIES TIMEOUT 600 LABELS integration
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;ROSTERCTL=$<TARGET_FILE:rosterctl>")

@@ -72,7 +72,7 @@ GO_PROGRAM = f'package main; import r "{GO_MODULE}"; func main() {{ _ = r.Worker
 # For each library: a new project, the beginning of the README's commands, and a use of the library.
 GIT_INSTALLS = {
     "python": (
-        f"{ROOT}/tests/pins/make-venv venv; . venv/bin/activate",
+        f"{ROOT}/deploy/make-venv venv; . venv/bin/activate",
         "pip install 'git+",
         "venv/bin/python -I -c 'import roster; roster.Worker'",
     ),

@@ -47,7 +47,7 @@ def start_postgresql(stack, folder):
 
 
 def test_tutorial():
-    need("postgresql", "python3-psycopg")
+    need("postgresql")
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory())
         start_postgresql(stack, folder)

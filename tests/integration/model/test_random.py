@@ -37,7 +37,7 @@ class Random(node.Case):
         default_seed = random.randrange(2**32) if timing.IS_FULL else 1
         seed = int(os.environ.get("ROSTER_SEED", default_seed))
         variables = f"ROSTER_FULL={int(timing.IS_FULL)} ROSTER_SEED={seed}"
-        print(f"To repeat this run: {variables} /usr/bin/pytest {__file__}")
+        print(f"To repeat this run: {variables} deploy/python -m pytest {__file__}")
 
         @hypothesis.seed(seed)
         def new_machine():

@@ -4,7 +4,6 @@ openapi-python-client generates a client for each port. Schemathesis generates v
 requests, and compares the responses with the document.
 """
 
-import fcntl
 import functools
 import os
 import pathlib
@@ -33,10 +32,7 @@ CHECKS = [
 
 @functools.cache
 def install():
-    VENV.parent.mkdir(exist_ok=True)
-    with open(VENV.with_suffix(".lock"), "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # Tests may run in several processes.
-        pins.install_python("openapi", VENV)
+    pins.install_python("openapi", VENV)
 
 
 class Case(worker_api.Case):

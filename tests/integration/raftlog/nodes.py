@@ -64,7 +64,7 @@ class Node:
         try:
             self.process.stdin.write(text + "\n")
             self.process.stdin.flush()
-        except (BrokenPipeError, ValueError):
+        except BrokenPipeError, ValueError:
             pass
 
     def wait_line(self, pattern, since=0, timeout_s=15.0):

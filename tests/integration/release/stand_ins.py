@@ -36,7 +36,7 @@ class StandIns(contextlib.ExitStack):
         self.environment = {"MAVEN_OPTS": "-XX:TieredStopAtLevel=1"}  # it starts faster
 
     def start(self):
-        need("apache2-utils", "docker-registry", "gnupg", "python3-venv")
+        need("apache2-utils", "docker-registry", "gnupg")
         certificate = self.authority.node(hosts=[HOST])
         run(f"""
             cd {self.directory}

@@ -21,12 +21,14 @@ import os
 import pathlib
 import re
 import shutil
+import sys
 import tempfile
 import textwrap
 import time
 
 import pytest
 
+from tests.harness import pins
 from tests.harness.programs import BUILD, ROOT, need
 from tests.integration.deploy import kube
 from tests.integration.deploy.commands import conda, rejected, run
@@ -223,7 +225,7 @@ def test_the_site_has_the_new_names(published):
 
 
 def test_the_renamed_project_passes_its_checks(published):
-    run("/usr/bin/python3 tests/lint/lint.py .")
+    run(f"{sys.executable} tests/lint/lint.py .")
     assert run("gofmt -l rpc/clients/go") == ""
     run("cd rpc/clients/go/kinesis; go vet ./...")
     run(f"cd rpc/clients/go; PATH={BUILD}/server:$PATH go test ./...")
@@ -233,7 +235,7 @@ def test_a_rolling_upgrade_from_the_tarball(published):
     run(f"""
         export ROSTER_PREVIOUS_RELEASE={published.github.downloads()}/{TARBALL}
         cd {ROOT}
-        /usr/bin/python3 -m pytest -m slow tests/compatibility/upgrade/test_previous_release.py
+        deploy/python -m pytest -m slow tests/compatibility/upgrade/test_previous_release.py
     """)
 
 
@@ -314,10 +316,10 @@ def check_worker(machine, command):
 
 
 def test_a_python_worker(published, machine):
-    machine.install("python3-venv")
+    run(f"{ROOT}/tests/integration/install/add-python {machine.root}")  # Debian 12's is too old
     shutil.copy("rpc/clients/python/example.py", machine.home)
     machine.run(f"""
-        /usr/bin/python3 -m venv venv
+        python{pins.PYTHON_VERSION} -m venv venv
         PIP_INDEX_URL={published.python_url}/simple venv/bin/{from_notes(published, "Python")}
     """)
     check_worker(machine, "venv/bin/python example.py")

@@ -2,8 +2,11 @@
 
 import json
 import re
+import sys
 
-from tests.harness.programs import ROOT, need
+import yaml
+
+from tests.harness.programs import ROOT
 from tests.integration.deploy.commands import run
 
 # This tells a step whether a secret is set, and nothing else.
@@ -11,9 +14,6 @@ PRESENCE_TEST = r"\$\{\{ secrets\.\w+ != '' && 'set' \|\| '' \}\}"
 
 
 def load():
-    need("python3-yaml")
-    import yaml
-
     return yaml.safe_load((ROOT / ".github/workflows/release.yml").read_text())
 
 
@@ -22,7 +22,7 @@ def needed_secrets():
     script = """
 import json, steps
 print(json.dumps({name: step.secrets for name, step in steps.all_steps().items()}))"""
-    return json.loads(run(f"cd '{ROOT}/deploy/release'; /usr/bin/python3 -B -", script))
+    return json.loads(run(f"cd '{ROOT}/deploy/release'; {sys.executable} -B -", script))
 
 
 def selection(step):

@@ -67,7 +67,7 @@ class SaslTest(http_api.AdminTest):
             act()
         except logins.Rejected as rejection:
             return rejection.error
-        except (WireError, ConnectionError):
+        except WireError, ConnectionError:
             return "closed"
         return 0
 

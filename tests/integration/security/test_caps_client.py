@@ -1,7 +1,6 @@
 """A real consumer meets limits on connections. It is never notified that its login has failed, and
 it comes in by itself when there is room."""
 
-import contextlib
 import logging
 import threading
 
@@ -10,18 +9,6 @@ import kafka
 from tests.harness import timing
 from tests.harness.metrics import Metrics
 from tests.integration.security import sasl
-
-
-def register_open_sockets(client, register=kafka.KafkaClient._register_send_sockets):
-    """kafka-python 2.0.2 raises ValueError if one of its threads queues a request while the other
-    sees the end of that connection. The request has failed by then, and the library sends it again
-    if the connection is passed over."""
-    while client._sending:
-        with contextlib.suppress(ValueError):
-            register(client)
-
-
-kafka.KafkaClient._register_send_sockets = register_open_sockets
 
 
 class Consumer(threading.Thread, logging.Handler):
@@ -41,7 +28,7 @@ class Consumer(threading.Thread, logging.Handler):
                 "jobs",
                 bootstrap_servers=f"{sasl.HOSTS['LOGIN']}:{self.port}",
                 group_id="g",
-                api_version=(2, 1, 0),
+                api_version=(2, 1),
                 security_protocol="SASL_PLAINTEXT",
                 sasl_mechanism="SCRAM-SHA-256",
                 sasl_plain_username="alice",
@@ -55,6 +42,7 @@ class Consumer(threading.Thread, logging.Handler):
                 consumer.poll(20)
             (job,) = consumer.assignment()
             consumer.commit({job: kafka.OffsetAndMetadata(7, "")})
+            consumer.committed(job)  # The library may reuse a request from before the commit.
             self.outcome = consumer.committed(job)
             consumer.close()
         except Exception as error:

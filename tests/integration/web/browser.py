@@ -3,6 +3,8 @@
 import json
 import subprocess
 
+from selenium import webdriver
+
 from tests.harness import toolchains
 from tests.harness.programs import ROOT, need
 from tests.harness.timing import wait_until
@@ -27,9 +29,7 @@ def axe_source():
 
 class Browser:
     def __enter__(self):
-        need("chromium", "chromium-driver", "python3-selenium", "fonts-inter", "pngquant")
-        from selenium import webdriver  # only now it is installed
-
+        need("chromium", "chromium-driver", "fonts-inter", "pngquant")
         options = webdriver.ChromeOptions()
         for flag in FLAGS.split():
             options.add_argument(f"--{flag}")

@@ -31,7 +31,7 @@ def alive(pid):
     """Whether the process exists and is no zombie."""
     try:
         text = pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="utf-8", errors="replace")
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return False
     return text.rpartition(")")[2].split()[0] not in "ZX"
 

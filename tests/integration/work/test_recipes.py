@@ -63,7 +63,7 @@ def setUpModule():
 class Recipes(unittest.TestCase):
     def setUp(self):
         self.place = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        path = f"{os.path.dirname(ROSTERD)}:/usr/bin:{os.environ['PATH']}"  # for Debian's Python
+        path = f"{os.path.dirname(ROSTERD)}:/usr/bin:{os.environ['PATH']}"  # for Debian's celery
         self.env = {**os.environ, "PATH": path, "no_proxy": "*"}
         node = self.start("rosterd --throwaway", stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         ports = json.loads(node.stdout.readline())

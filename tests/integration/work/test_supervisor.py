@@ -130,7 +130,7 @@ class Supervisor(fixtures.WorkTest):
 
     def test_python_needs_no_flush(self):
         self.work(
-            """/usr/bin/python3 -c 'import os, time; """
+            f"""{sys.executable} -c 'import os, time; """
             """print(os.environ["ROSTER_CONTROL"], "offset 40"); time.sleep(600)'""",
             under=("env", "-u", "PYTHONUNBUFFERED"),
         )

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3.15
 """Checks that several builds give identical runs: other compilers, with and without sanitizers.
 
     agree.py FIRST COUNT STEP SIM SIM...

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3.15
 """Reduces a failing seed to the fewest faults and clients that reproduce the failure.
 
     minimise.py SIM SEED [WORD...]

@@ -1,6 +1,6 @@
 """Applies the rules and the excuses to the record of one group.
 
-/usr/bin/python3 -m tests.compatibility.clients.controls.judge RECORD...
+deploy/python -m tests.compatibility.clients.controls.judge RECORD...
 """
 
 import json

@@ -1,8 +1,10 @@
 """Follows the commands of the README and the quick start as they are printed, in one shell.
 Where a reader would look at the result before going on, the shell waits for it."""
 
+import os
 import shutil
 import subprocess
+import sys
 import unittest
 
 from tests.compatibility.clients.readme import examples
@@ -86,7 +88,7 @@ def follow(readme, root, binary, rosterctl):
         SCRIPT.format(**blocks),
         {
             "/tmp/roster": f"{place}/roster",
-            r"\$\(dirname .*\):": f"{binary.parent}:{rosterctl.parent}:",
+            r"\$\(dirname .*\):": f"{binary.parent}:{rosterctl.parent}:{os.path.dirname(sys.executable)}:",
         },
     )
     run("a single node", place, script)

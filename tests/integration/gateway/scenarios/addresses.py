@@ -130,7 +130,7 @@ def probe(address, brokers, fill):
             for fields in variants(api, brokers) if messages.has(known, version) else []:
                 try:
                     yield api, messages.send_request(address, api, version, fields, fill)
-                except (wire.ClosedError, ConnectionResetError):
+                except wire.ClosedError, ConnectionResetError:
                     yield api, None
 
 

@@ -67,6 +67,6 @@ add_test(NAME sim.disk COMMAND sim 1 3 --workload disk)
 add_test(NAME sim.network COMMAND sim 1 20 --workload network)
 string(REPLACE ";" "," SIM_WRAPPED_LIST "${SIM_WRAPPED}")
 add_test(NAME sim.isolation
-    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_isolation.py ${SIM_WRAPPED_LIST}
+    COMMAND ${ROSTER_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/check_isolation.py ${SIM_WRAPPED_LIST}
         $<TARGET_FILE:server> $<TARGET_FILE:server_base> $<TARGET_FILE:kafka_local> $<TARGET_FILE:core>
         $<TARGET_FILE:raftlog> $<TARGET_FILE:rpc> $<TARGET_FILE:raft_library>)

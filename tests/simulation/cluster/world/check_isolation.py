@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3.15
 """Checks that a node gets nothing past the simulated machine. All functions that rosterd's archives
 and libraft take from outside must be simulated, or known to be pure.
 
