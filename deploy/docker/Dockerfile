@@ -2,7 +2,7 @@
 #
 #   docker build -f deploy/docker/Dockerfile -t localhost/roster .
 
-# Any image of Debian 12 with the security archive, which has the compiler.
+# Any image of Debian 12 with the security archive, which has the compiler. CMake comes from PyPI.
 ARG BASE=debian:12-slim
 
 FROM $BASE AS build
