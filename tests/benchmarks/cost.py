@@ -279,7 +279,7 @@ def evaluate(costs):
 def main(program=BUILD / "shipped/server/rosterd"):
     costs = {}
     with tempfile.TemporaryDirectory() as directory:
-        # Debian 12's valgrind cannot read the debug information of a current compiler, and needs only the symbols.
+        # Debian 12's valgrind cannot read current debug information. It needs only the symbols.
         rosterd = pathlib.Path(directory, "rosterd")
         subprocess.run(["strip", "--strip-debug", "-o", rosterd, program], check=True)
         for operations in kafka_operations, worker_operations:

@@ -28,9 +28,10 @@ protocol. The same clients also read records [through the gateway](../guides/gat
 "yes" means passed, and "–" means that the library lacks the feature. An empty cell was not tested.
 The clients also have [known faults](../getting-started/kafka.md#known-faults-of-clients).
 
-The [client tests](../../tests/compatibility/clients/README.md) generate this page
-(`BLESS=1 deploy/python -m pytest -m slow tests/compatibility/clients -k "test_all or test_random"`).
-Do not edit it by hand.
+The [client tests](../../tests/compatibility/clients/README.md) generate this page. Do not edit it
+by hand, but run:
+
+    BLESS=1 deploy/python -m pytest -m slow tests/compatibility/clients -k "test_all or test_random"
 
 """
 MIGRATED = (

@@ -1,8 +1,8 @@
 """Runs unmodified programs on a real Kafka, through three nodes of Roster or directly.
 
 Each module of scenarios/ is a test; testbed.py describes them. The short form runs those with
-IS_SHORT, smaller and concurrently. `deploy/python -m pytest --help` lists more options. The logs stay in
-.cache/gateway.
+IS_SHORT, smaller and concurrently. `deploy/python -m pytest --help` lists more options. The logs
+stay in .cache/gateway.
 """
 
 import concurrent.futures

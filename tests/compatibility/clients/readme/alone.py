@@ -1,7 +1,6 @@
 """Follows the commands of the README and the quick start as they are printed, in one shell.
 Where a reader would look at the result before going on, the shell waits for it."""
 
-import os
 import shutil
 import subprocess
 import sys
@@ -88,7 +87,7 @@ def follow(readme, root, binary, rosterctl):
         SCRIPT.format(**blocks),
         {
             "/tmp/roster": f"{place}/roster",
-            r"\$\(dirname .*\):": f"{binary.parent}:{rosterctl.parent}:{os.path.dirname(sys.executable)}:",
+            r"\$\(dirname .*\):": f"{binary.parent}:{rosterctl.parent}:{sys.prefix}/bin:",
         },
     )
     run("a single node", place, script)
