@@ -83,6 +83,7 @@ add_library(admin STATIC
     routes/group_lag_history.c
     routes/group_offsets.c
     routes/group_overview.c
+    routes/group_owner_history.c
     routes/group_ownerships.c
     routes/group_plan.c
     routes/group_policy.c

@@ -41,6 +41,7 @@ show_handler group_shard_list_respond;
 show_handler cron_list_respond;
 show_handler group_ownerships_respond;
 show_handler group_history_respond;
+show_handler group_owner_history_respond;
 show_handler group_lag_history_respond;
 show_handler group_overview_respond;
 show_handler group_health_respond;

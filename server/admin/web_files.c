@@ -68,6 +68,9 @@ static const struct web_file files[] = {
     {"overview.js", script, (const char8_t[]){
 #embed "web/overview.js" suffix(, 0)
     }},
+    {"owners.js", script, (const char8_t[]){
+#embed "web/owners.js" suffix(, 0)
+    }},
     {"seek.js", script, (const char8_t[]){
 #embed "web/seek.js" suffix(, 0)
     }},

@@ -173,6 +173,7 @@ add_library(core STATIC
     request/costly_writes.c
     request/effect.c
     request/group_claim.c
+    request/move_log.c
     request/principal.c
     request/proposal.c
     request/rate_quota.c
@@ -216,6 +217,7 @@ add_library(core STATIC
     state/apply/apply_topic.c
     state/apply/apply_worker.c
     state/apply/member_upgrade.c
+    state/apply/owner_tracker.c
     state/apply/rebalance_edit.c
     state/apply/rebalance_tracker.c
     state/apply/revoke_grants.c
@@ -252,6 +254,9 @@ add_library(core STATIC
     state/group/group_version.c
     state/group/lost_offsets.c
     state/group/member.c
+    state/group/member_label.c
+    state/group/owner_counts.c
+    state/group/owner_history.c
     state/group/position.c
     state/group/rebalance_history.c
     state/group/standalone_commits.c

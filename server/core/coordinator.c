@@ -68,6 +68,11 @@ static void owners_changed(void *ctx,
     }
 }
 
+static void owner_recorded(void *ctx, const struct group *group, const struct owner_change *change)
+{
+    move_log_add(ctx, group, change);
+}
+
 static void offset_replaced(void *ctx, const struct overwrite *overwrite)
 {
     struct coordinator *c = ctx;
@@ -107,7 +112,8 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     static const struct state_events events = {.group_deleted = group_deleted,
                                                .shards_changed = shards_changed,
                                                .owners_changed = owners_changed,
-                                               .offset_replaced = offset_replaced,
+                                               .owner_recorded = owner_recorded,
+.offset_replaced = offset_replaced,
                                                .rewind_ignored = rewind_ignored,
                                                .cutover_changed = cutover_changed,
                                                .shard_resumed = shard_resumed,
@@ -160,6 +166,7 @@ void coordinator_free(struct coordinator *c)
     coordinator_flush(c);
 
     offset_history_free(c->offset_history);
+    move_log_close(&c->move_log);
     expiry_close(c);
     retirement_close(c);
     unlisted_expiry_close(c);
@@ -371,6 +378,7 @@ void coordinator_tick(struct coordinator *c, int64_t now_ms, int64_t wall_ms)
         c->swept_ms = now_ms;
     }
     response_send_propagated(c, now_ms);
+    move_log_tick(c);
     proposals_expire(c);
     leadership_tick(c);
 
@@ -390,6 +398,7 @@ int64_t coordinator_next_deadline(const struct coordinator *c)
         return c->now_ms;
     }
     int64_t next_ms = min(proposals_next_deadline(c), leadership_next_deadline(c));
+    next_ms = min(next_ms, move_log_due_ms(&c->move_log));
     if (c->loading.first != NULL) {
         next_ms = min(next_ms, c->loading.first->deadline_ms);
     }

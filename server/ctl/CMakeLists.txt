@@ -77,6 +77,7 @@ add_executable(rosterctl
     commands/seek_plan.c
     commands/seek_report.c
     commands/shard_describe.c
+    commands/shard_owners.c
     commands/shard_holders.c
     commands/shard_lineage.c
     commands/shard_list.c

@@ -157,6 +157,8 @@ CORE_PUBLIC = (
     "state/group/lost_offsets.h",
     "state/group/member.h",
     "state/group/position.h",
+    "state/group/member_label.h",
+    "state/group/owner_history.h",
     "state/group/rebalance_history.h",
     "state/group/standalone_commits.h",
     "state/offsets/offset_metadata.h",

@@ -8,6 +8,7 @@
 #include "server/admin/routes/worst_first.h"
 #include "server/core/state/consumer/consumer_group.h"
 #include "server/core/state/group/group_shards.h"
+#include "server/core/state/group/member_label.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/state.h"
 #include "server/http/exchange.h"

@@ -1,13 +1,12 @@
 #include "server/admin/routes/member.h"
 
-#include <stdio.h>
-
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/client_host.h"
 #include "rpc/kafka/codec.h"
 #include "server/admin/health/health.h"
 #include "server/admin/health/report.h"
 #include "server/core/state/consumer/consumer_protocol.h"
+#include "server/core/state/group/member_label.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/state.h"
 #include "server/core/view/member_view.h"
@@ -18,7 +17,6 @@
 
 enum list { OWNED, REVOKING, TARGET, LISTS };
 enum { RANGES_PER_COPY = 8192 };
-enum { LABEL_ID_BYTES = 6 };
 
 struct member_copy {
     uint64_t group, id;
@@ -40,22 +38,6 @@ struct member_copy {
     bool is_long;      /* too many ranges to copy without yielding */
     struct range_set lists[LISTS];
 };
-
-struct span member_label(const struct member *member, struct member_label *room)
-{
-    bool has_name = !span_equal(rebalance_history_name(member), member->member_id);
-    if (has_name || member->client_id.len == 0) {
-        return SPAN_EMPTY;
-    }
-    struct span host = client_host_address(member->client_host);
-    struct span id = member->member_id;
-    size_t end_len = min(id.len, LABEL_ID_BYTES);
-    snprintf(room->text, sizeof room->text, "%.*s@%.*s#%.*s",
-             (int)min(member->client_id.len, sizeof room->text),
-             (const char *)member->client_id.data, (int)host.len, (const char *)host.data,
-             (int)end_len, (const char *)id.data + id.len - end_len);
-    return span_from_cstr(room->text);
-}
 
 static bool has_label(const struct member *member, struct span name)
 {

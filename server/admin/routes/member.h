@@ -6,7 +6,6 @@
 #include <stdint.h>
 
 #include "rpc/base/span.h"
-#include "server/http/search.h"
 
 struct arena;
 struct exchange;
@@ -19,13 +18,6 @@ const struct member_copy *member_copy(struct arena *arena,
                                       const struct member *member);
 /* Adds the member to the open list (page.h). Returns how many partitions and topics it has. */
 int32_t member_respond(struct exchange *exchange, const struct member_copy *member);
-
-struct member_label {
-    char text[SEARCH_NAME_BYTES];
-};
-/* CLIENT-ID@HOST#END-OF-ID, as which rosterctl and the web UI show a client without a name.
- * They leave out the last part unless it is needed. Empty for any other member. */
-struct span member_label(const struct member *member, struct member_label *room);
 
 /* Whether [name] is null, or is the name, id or label of [member], which may be NULL. */
 bool member_is_named(const struct member *member, struct span name);

@@ -63,6 +63,12 @@ export function moment(at, nowMs) {
   return h('time', { datetime: date.toISOString(), title: date.toLocaleString() }, relative);
 }
 
+// A point in time with its date, in the browser's time zone. The title has it in UTC, as logs do.
+export function dateTime(at) {
+  const options = { dateStyle: 'medium', timeStyle: 'long', hourCycle: 'h23' };
+  return h('time', { datetime: at, title: at }, new Date(at).toLocaleString([], options));
+}
+
 // A record's time, in the form that a seek takes. A client may have saved one that is no date.
 export const timestamp = (ms) => new Date(Number(ms)).toJSON() ?? number(ms);
 

@@ -23,9 +23,8 @@ import { readMembers, showMembers } from './members.js';
 import { showOverview } from './overview.js';
 import { areCronJobs, readShards, showShards, statusText, total } from './shards.js';
 import { sparklines } from './sparkline.js';
-import { timeline } from './timeline.js';
+import { timeline, timelineLimit } from './timeline.js';
 
-const REBALANCES = 20;
 
 function summary(head, settings) {
   const assignor = head.assignor ? ` (${head.assignor})` : '';
@@ -82,13 +81,14 @@ function showShortcuts() {
   return h('nav.shortcuts', { 'aria-label': 'Sections' }, buttons);
 }
 
-export async function group(cluster, { owner, search }) {
+export async function group(cluster, route) {
+  const { owner, search } = route;
   const path = groupPath();
   const nowMs = cluster.nowMs;
   const [head, page, history, policy, settings, lagHistory, overview] = await Promise.all([
     readMembers(path),
     readShards(path, owner?.trim()),
-    read(`${path}/history`, { limit: REBALANCES }),
+    read(`${path}/history`, { limit: timelineLimit(route) }),
     read(`${path}/policy`),
     read(`${path}/settings`),
     read(`${path}/lag-history`),
@@ -116,7 +116,7 @@ export async function group(cluster, { owner, search }) {
     showMembers(head),
     showOverview(overview),
     showShards(page, nowMs, names),
-    timeline(history, nowMs),
+    timeline(history, route, nowMs),
   ];
   return [
     crumbs(['Groups', '#']),

@@ -9,24 +9,19 @@ import {
   groupCrumbs,
   heading,
   labelOf,
-  moment,
   number,
   properties,
   stats,
-  table,
   timestamp,
-  who,
 } from './components.js';
 import { jobBadge, lastRun, nextRun } from './cron.js';
 import { h } from './dom.js';
 import { showPauses } from './health.js';
+import { showOwners } from './owners.js';
 import { seekButton } from './seek.js';
 import { lastCommit, ownerLink, statusBadges } from './shards.js';
 import { sparklines } from './sparkline.js';
-import { headline } from './timeline.js';
 import { topicLink } from './topics.js';
-
-const RECENT_MOVES = 10;
 
 // Returns a page with this one shard, "topic/name".
 async function readShard(path, id) {
@@ -38,55 +33,6 @@ async function readShard(path, id) {
     }
   }
   throw new RequestError(`This group has no shard "${id}".`);
-}
-
-function isMoveOf(move, row) {
-  const isInRange = row.partition >= move.partition && row.partition < move.partition + move.count;
-  if (move.topic !== row.topic || !isInRange) {
-    return false;
-  }
-  // The partition of a deleted shard is reused, so the name must match too, if there is one.
-  if (move.name === null || row.shard === `${move.topic}/${move.name}`) {
-    return true;
-  }
-  // The history abbreviates a long name.
-  const parts = move.name.split('...');
-  return parts.length > 1 && row.shard.endsWith(parts.at(-1));
-}
-
-// Returns the shard's moves, the newest first, and whether the history may have left one out.
-function findMoves(row, rebalances) {
-  const moves = [];
-  let hasGaps = false;
-  for (const rebalance of rebalances) {
-    const found = rebalance.moves.filter((move) => isMoveOf(move, row));
-    for (const move of found.reverse()) {
-      moves.push({ ...move, rebalance });
-    }
-    const isIncomplete = rebalance.has_more_moves || rebalance.move_count === null;
-    if (isIncomplete && found.length === 0) {
-      hasGaps = true;
-    }
-  }
-  return { moves, hasGaps };
-}
-
-function showOwners(row, rebalances, nowMs) {
-  const { moves, hasGaps } = findMoves(row, rebalances);
-  const columns = {
-    Moved: (move) => moment(move.rebalance.began_at, nowMs),
-    'Cause.wide': (move) => headline(move.rebalance),
-    From: (move) => who(move.from),
-    To: (move) => who(move.to),
-  };
-  const warning =
-    'Owners may be missing: the history does not list all moves of a large rebalance.';
-  return h(
-    'section.owners',
-    h('h2', 'Recent owners'),
-    table(moves.slice(0, RECENT_MOVES), columns, 'None recorded.'),
-    hasGaps && h('p.pager.faint', warning),
-  );
 }
 
 function showActions(group, page, policy, nowMs) {
@@ -168,6 +114,7 @@ export async function shard(cluster, route) {
   ]);
   const row = page.shards[0];
   const group = currentGroup(page.group);
+  const history = await read(`${path}/owner-history`, { shard: row.shard });
 
   giveLabels([row.owner, ...rebalances.map((rebalance) => rebalance.member)]);
   return [
@@ -177,6 +124,6 @@ export async function shard(cluster, route) {
     showPauses(pausesOf(policy, row), row.may_change && { group, policy }, nowMs),
     showStats(path, row, page.totals, nowMs),
     h('section', showProperties(row, policy)),
-    showOwners(row, rebalances, nowMs),
+    showOwners(row, history, rebalances),
   ];
 }

@@ -1,8 +1,11 @@
 // The last rebalances of a group, the newest first.
+import { link } from './api.js';
 import { h } from './dom.js';
-import { ago, badge, clientOf, clock, count, duration, nameOf, who } from './components.js';
+import { ago, badge, clientOf, clock, count, dateTime, duration, nameOf, who } from './components.js';
 
 const UNFOLDED = 2; // this many are initially expanded
+const SHOWN = 20; // unless the link asks for all
+const STORED = 256;
 
 const MEMBER_CAUSES = {
   join: 'joined',
@@ -15,8 +18,11 @@ const MEMBER_CAUSES = {
   rejoin: 'was too slow, and was removed',
   sync: 'did not fetch its assignment in time',
   operator: 'was removed by an operator',
+  restart: 'went away to restart',
   drain: 'began to drain',
   undrain: 'was undrained',
+  scale_up: 'got shards, since it replaced nobody',
+  scale_down: 'gave up its shards, since nobody replaced it',
 };
 const EVENTS = {
   topics: 'The shards changed',
@@ -26,11 +32,14 @@ const EVENTS = {
   settings: 'The settings changed',
   pause: 'Shards were paused',
   resume: 'Shards were resumed',
+  seek: 'A seek began or ended',
   pin: 'A shard was pinned',
   unpin: 'A shard was unpinned',
   delay: 'The rebalance delay ended',
   backoff: 'A back-off began or ended, or strikes expired',
   warmup: 'A warm-up finished',
+  conversion: 'The group changed its type',
+  restore: 'A backup was restored',
 };
 const PHASES = {
   plan: 'planning',
@@ -49,6 +58,12 @@ function whatMemberDid({ cause, member, member_count_before, member_count_after 
     return `${MEMBER_CAUSES.session} for ${duration(member.session_timeout_ms)}`;
   }
   return MEMBER_CAUSES[cause];
+}
+
+// For a change of a shard's owner. [name] is the member that caused it, or else that owner.
+export function describeCause(cause, name) {
+  const deed = MEMBER_CAUSES[cause];
+  return deed ? [who(name), ` ${deed}`] : (EVENTS[cause] ?? `Cause: ${cause}`);
 }
 
 export function headline(rebalance) {
@@ -176,6 +191,24 @@ function showList(rebalances, nowMs) {
   return h('ol', { tabindex: 0 }, items);
 }
 
-export function timeline({ rebalances }, nowMs) {
-  return h('section.timeline', h('h2', 'Last rebalances'), showList(rebalances, nowMs));
+// One more than is shown tells whether there are more.
+export const timelineLimit = (route) => (route.rebalances === 'all' ? STORED : SHOWN + 1);
+
+function showEnd(rebalances, showsAll) {
+  if (!showsAll && rebalances.length > SHOWN) {
+    const all = h('a', { href: link({ rebalances: 'all' }) }, 'Show all');
+    return h('p.pager.faint', `These are the last ${SHOWN}. `, all);
+  }
+  const oldest = rebalances.at(-1);
+  return oldest && h('p.pager.faint', 'The record begins at ', dateTime(oldest.began_at), '.');
+}
+
+export function timeline({ rebalances }, route, nowMs) {
+  const showsAll = route.rebalances === 'all';
+  return h(
+    'section.timeline',
+    h('h2', 'Last rebalances'),
+    showList(showsAll ? rebalances : rebalances.slice(0, SHOWN), nowMs),
+    showEnd(rebalances, showsAll),
+  );
 }

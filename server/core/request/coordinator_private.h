@@ -14,6 +14,7 @@
 #include "server/core/request/costly_writes.h"
 #include "server/core/request/counters.h"
 #include "server/core/request/effect.h"
+#include "server/core/request/move_log.h"
 #include "server/core/request/proposal.h"
 #include "server/core/request/ready_queue.h"
 #include "server/core/request/rejected_commits.h"
@@ -111,6 +112,7 @@ struct coordinator {
     uint64_t rewound_index; /* offsets/rewind.c: the entry and the group of its last line */
     uint64_t rewound_group;
     struct rejected_commits rejected_commits;
+    struct move_log move_log;
     uint64_t last_commits[256]; /* offsets/offset_commit.c: their sequences, by the group's id */
     uint64_t last_unlinked;     /* topics/shard_parents.c: the number of a proposal */
     uint64_t last_user_removal; /* access/change_users.c: likewise */

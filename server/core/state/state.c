@@ -11,6 +11,7 @@
 #include "server/core/containers/key_hash.h"
 #include "server/core/limits.h"
 #include "server/core/state/consumer/owners_change.h"
+#include "server/core/state/group/owner_history.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/core/state/records/feature_level.h"
@@ -60,7 +61,9 @@ static bool drop_groups(struct state *state, struct cow *cow, uint64_t *at, size
         struct offsets offsets = slot->committed->offsets;
         rows += 1 + offsets.count + (size_t)slot->committed->members_count;
         offsets_drop(cow, &offsets, slot->committed->cow_epoch, UINT32_MAX);
+        rows += (size_t)owner_history_count(slot->committed);
         rebalance_history_drop(state, cow, slot->committed);
+        owner_history_drop(state, cow, slot->committed);
         drop_slot(cow, slot);
     }
     return false;
@@ -85,6 +88,7 @@ static void drop_rest(struct state *state, struct cow *cow)
     state_sweep_offsets(state, cow, UINT32_MAX);
     sorted_array_close(&state->groups);
     fair_share_close(&state->histories);
+    fair_share_close(&state->owner_histories);
     cow_array_drop(cow, &state->group_rows);
     table_close(&state->groups_by_name);
 
@@ -355,6 +359,7 @@ void state_remove_group(struct state *state, struct group_slot *slot)
     state_drop_staged(state, group->id);
     state_remove_offsets(state, group);
     rebalance_history_drop(state, &state->cow, group);
+    owner_history_drop(state, &state->cow, group);
     state->rows_hash -= group->hash;
     state->totals.members -= (uint64_t)group->members_count;
     state_count_usage(state, group->account, usage_of_group(group), -1);

@@ -122,6 +122,8 @@ struct overwrite {
     bool erases_cursor;     /* group/position.h */
 };
 
+struct owner_change;
+
 struct state_events {
     /* A group will be deleted. Its slot is freed when this returns. */
     void (*group_deleted)(void *ctx, struct group_slot *slot);
@@ -132,6 +134,8 @@ struct state_events {
                            const struct group *group,
                            const struct range *ranges,
                            size_t count);
+    /* [change] has entered the group's owner history. */
+    void (*owner_recorded)(void *ctx, const struct group *group, const struct owner_change *change);
     void (*offset_replaced)(void *ctx, const struct overwrite *overwrite);
     /* A member's lower offset was not stored, because of REWIND_IGNORE. */
     void (*rewind_ignored)(void *ctx, const struct overwrite *overwrite);

@@ -1,5 +1,6 @@
 /* For tests: recomputes all derived data from the rows, and aborts on a mismatch. */
 #include "rpc/base/ensure.h"
+#include "server/core/state/group/owner_history.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/core/state/offsets/offsets_table.h"
@@ -147,7 +148,7 @@ void state_check(const struct state *state)
 {
     const struct state_totals *totals = &state->totals;
     struct state_totals found = {0};
-    uint64_t hash = rebalance_history_check(state);
+    uint64_t hash = rebalance_history_check(state) + owner_history_check(state);
     check_groups(state, &found, &hash);
     check_topics(state, &found, &hash);
     check_rest(state, &found, &hash);

@@ -60,6 +60,7 @@ struct state {
     struct group_routes routes;
     struct deleted_offsets *deleted_offsets; /* for state_sweep_offsets() */
     struct fair_share histories;             /* the bytes of all rebalance histories */
+    struct fair_share owner_histories;       /* likewise */
     struct snapshot_reader *ahead;           /* state_read_ahead() */
     struct state *former;                    /* replaced by a snapshot, and not yet swept */
     uint64_t former_at;                      /* the sweep's cursor in its groups */
@@ -153,7 +154,7 @@ struct group *group_new(struct cow *cow, uint64_t id, struct span name);
 struct group *group_copy(struct cow *cow, const struct group *group);
 /* Drops a version that was replaced by a copy, but nothing that the copy shares with it. */
 void group_drop_version(struct cow *cow, struct group *group);
-/* Drops a group and everything it owns, except its offsets and rebalance history. */
+/* Drops a group and everything it owns, except its offsets and histories. */
 void group_drop(struct cow *cow, struct group *group);
 uint64_t group_hash(const struct group *group);
 

@@ -3,7 +3,7 @@
  * A row counts as a fixed overhead plus the length of its strings. That is an upper bound on its
  * size in a snapshot, and approximates the leader's memory. Sizes depend only on the replicated
  * state, so they are the same on all nodes and after a restart. Node registrations and the
- * rebalance history are excluded, since LIMIT_NODES and REBALANCE_HISTORY_BYTES bound them. */
+ * histories of rebalances and owners are excluded, since they have limits of their own. */
 #ifndef SERVER_CORE_STATE_STATE_SIZE_H
 #define SERVER_CORE_STATE_STATE_SIZE_H
 

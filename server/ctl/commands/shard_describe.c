@@ -9,6 +9,7 @@
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
+#include "server/ctl/commands/shard_owners.h"
 
 enum { RECENT_MOVES = 10 };
 
@@ -145,6 +146,10 @@ static void print(const json_t *shard)
     table_close(&table);
     json_decref(start);
     json_decref(saved);
+}
+
+static void print_moves(const json_t *shard)
+{
     list_print_section(json_object_get(shard, "moves"), "MOVED CAUSE ~FROM ~TO",
                        "began_at cause from to");
     if (ctl_is_true(shard, "may_lack_moves")) {
@@ -153,16 +158,33 @@ static void print(const json_t *shard)
     }
 }
 
+static enum ctl_status fetch_history(struct client *client,
+                                     const char *group,
+                                     const char *route,
+                                     const char *value,
+                                     json_t **history)
+{
+    char *prefix = client_path("/v1/groups/", group, route);
+    char *path = client_path(prefix, value, "");
+    enum ctl_status status = client_request(client, "GET", path, NULL, history);
+    free(path);
+    free(prefix);
+    return status;
+}
+
 enum ctl_status shard_describe_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *shard = NULL;
     json_t *history = NULL;
+    json_t *owners = NULL;
     (void)argc;
     enum ctl_status status = shard_describe_fetch(ctl->client, argv[0], argv[1], &shard);
     if (status == CTL_OK) {
-        char *path = client_path("/v1/groups/", argv[0], "/history");
-        status = client_request(ctl->client, "GET", path, NULL, &history);
-        free(path);
+        status = fetch_history(ctl->client, argv[0], "/history", "", &history);
+    }
+    if (status == CTL_OK) {
+        status = fetch_history(ctl->client, argv[0], "/owner-history?shard=",
+                               ctl_text(shard, "shard"), &owners);
     }
     if (status == CTL_OK) {
         json_t *names = group_members_history_index(ctl->client, argv[0], history);
@@ -171,13 +193,19 @@ enum ctl_status shard_describe_run(struct ctl *ctl, int argc, char **argv)
             owner, "display_name",
             json_string(group_members_lookup(names, ctl_text(owner, "display_name"))));
         add_moves(shard, json_object_get(history, "rebalances"), names);
+        json_object_set(shard, "owner_history", owners);
         if (ctl->is_json) {
             ctl_print_json(shard);
         } else {
             print(shard);
+            shard_owners_print(owners);
+            if (!ctl_is_true(owners, "recording")) {
+                print_moves(shard);
+            }
         }
         json_decref(names);
     }
+    json_decref(owners);
     json_decref(history);
     json_decref(shard);
     return status;

@@ -22,6 +22,7 @@ STORED_ENUMS = (
     "group_start",
     "offset_authority",
     "policy_kind",
+    "owner_cause",
     "position_kind",
     "quota_key",
     "quota_type",

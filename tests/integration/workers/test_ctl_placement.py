@@ -92,14 +92,17 @@ class Commands(worker_api.Case):
         worker_api.call(self.cluster, "DELETE", self.other.path + "?cause=crash")
         self.settle([self.named], [2])
         self.assertRegex(
-            self.ctl(f"shard describe g {moved}"), "(?s)Strikes +1\n.* crash +web:42 +big\n$"
+            self.ctl(f"shard describe g {moved}"), r"(?s)Strikes +1\n.* big +owned +\d+ +crash of web:42\n"
         )
         self.assertNotRegex(self.ctl(f"shard describe g {kept}"), "Strikes +1|crash|missing")
 
-    def test_a_shard_says_if_the_history_lacks_its_moves(self):
-        self.ctl("shard create bots " + " ".join(f"b{n}" for n in range(40)))
-        self.settle([worker_api.Member(self.cluster, "h", topics=["bots"])], [40])
-        texts = [self.ctl(f"shard describe h bots/b{n}") for n in range(40)]
+    def test_a_shard_of_a_classic_group_says_if_the_history_lacks_its_moves(self):
+        self.cluster.create_topic("many", 40)
+        members = [groups.Member(self.cluster, "h", name, session_ms=600_000) for name in "ab"]
+        for member in members:
+            self.addCleanup(member.open().close)
+        groups.rebalance(members, [("many", n) for n in range(40)])
+        texts = [self.ctl(f"shard describe h many/{n}") for n in range(40)]
         self.assertEqual(
             {("MOVED" in t, "missing" in t) for t in texts}, {(True, False), (False, True)}
         )

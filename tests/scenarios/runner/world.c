@@ -150,7 +150,11 @@ static bool is_wanted(const struct world *w, const char *line)
 {
     char event[80];
     snprintf(event, sizeof event, " %.*s ", (int)strcspn(line, " "), line);
-    return w->log_events[0] == 0 || strstr(w->log_events, event) != NULL;
+    if (w->log_events[0] == 0) {
+        /* These repeat the responses of nearly every transcript. */
+        return strstr(" shards_owned shards_released ", event) == NULL;
+    }
+    return strstr(w->log_events, event) != NULL;
 }
 
 static void handle_log(struct world *w, int node, const struct effect *effect)

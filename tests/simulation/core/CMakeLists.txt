@@ -7,6 +7,7 @@ add_library(sim_core OBJECT
     monitor.c
     nemesis.c
     options.c
+    owner_record.c
     pool.c
     stages.c
     wire.c

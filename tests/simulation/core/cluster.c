@@ -14,6 +14,7 @@
 #include "tests/simulation/core/pool.h"
 #include "tests/simulation/core/wire.h"
 #include "tests/unit/rpc/dump.h"
+#include "tests/simulation/core/owner_record.h"
 
 enum {
     REJECTED_INPUTS_PER_MILLE = 300,
@@ -262,6 +263,7 @@ static void apply_to_reference(struct sim *sim, struct cluster_batch *batch)
     }
     if (is_check_due(sim)) {
         coordinator_check(sim->reference);
+        owner_record_check(coordinator_state(sim->reference));
     }
 }
 
@@ -709,6 +711,7 @@ static void check_replay(struct sim *sim)
         sim_fail(sim, "a snapshot of the end gives another state");
     }
     coordinator_check(fresh);
+    owner_record_check(coordinator_state(fresh));
     coordinator_free(fresh);
     buf_close(&bytes);
 }

@@ -83,6 +83,7 @@ struct consumer_runtime {
     struct job *building;           /* the job while its input is being copied; owned */
     struct job *target;             /* the finished job, until it is proposed; owned */
     enum rebalance_cause requested; /* by target_request(); CAUSE_NONE: no request */
+    uint64_t requested_for;         /* the member that is the cause of that request; 0: none */
 
     /* Regular expressions (patterns.h). */
     uint64_t patterns_job;        /* number of the running job; 0: none */

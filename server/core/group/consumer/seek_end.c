@@ -41,7 +41,7 @@ static void on_applied(struct coordinator *c,
                        const struct write_result *outcome)
 {
     if (outcome->error == KAFKA_NONE) {
-        consumer_runtime_count_epoch(c, runtime, CAUSE_RESUME);
+        consumer_runtime_count_epoch(c, runtime, CAUSE_SEEK);
         seek_end_applied(c, runtime->slot);
     }
 }

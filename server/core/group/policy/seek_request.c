@@ -352,7 +352,7 @@ static void propose_waiting(struct coordinator *c,
 
     record->epoch = batch_next_epoch(runtime);
     record->timeout_ms = timeout_of(c, runtime, seek, record->removes_owner);
-    if (!policy_add_record(c, runtime, req, RECORD_SEEK_BEGUN, record, CAUSE_PAUSE)) {
+    if (!policy_add_record(c, runtime, req, RECORD_SEEK_BEGUN, record, CAUSE_SEEK)) {
         return;
     }
 

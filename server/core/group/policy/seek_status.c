@@ -107,7 +107,7 @@ static void cancel(struct coordinator *c, struct group_runtime *runtime, struct 
 {
     const struct group *group = runtime->slot->committed;
     struct record_seek_ended record = {group->id, batch_next_epoch(runtime), .cancels = true};
-    if (policy_add_record(c, runtime, req, RECORD_SEEK_ENDED, &record, CAUSE_RESUME)) {
+    if (policy_add_record(c, runtime, req, RECORD_SEEK_ENDED, &record, CAUSE_SEEK)) {
         struct change_set *change_set = change_set_new(c, req, NULL);
         struct change_event event = {AUDIT_UPDATE, "group_seek_cancel", "group", group->name};
         change_set_add(change_set, 0, RECORD_SEEK_ENDED, &record, event, "group=%s id=%s",

@@ -101,6 +101,8 @@ void apply_put_seek(struct state *state,
 void apply_put_start(struct state *state,
                      struct group_slot *slot,
                      const struct record_topic_offsets *offsets);
+/* As apply_group_policy(), for the pauses that a seek adds or removes. */
+void apply_seek_pauses(struct apply *apply, const struct record_group_policy *record);
 /* Replaces the group's seek with the valid [from], without its deleted shards. */
 void apply_store_seek(struct state *state, struct group_slot *slot, const struct seek_state *from);
 /* Applies what a group's new offset means for a shard that can end: R21 (lineage). Call it before

@@ -5,6 +5,7 @@
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply_consumer.h"
+#include "server/core/state/apply/owner_tracker.h"
 #include "server/core/state/apply/rebalance_tracker.h"
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/consumer/owner_epoch.h"
@@ -220,9 +221,10 @@ static void step(struct grant *grant,
         state->totals.owner_epoch = grant->owner_epoch;
     }
 
-    /* The history reads the member's old assignment, so it goes before the member changes. */
+    /* The histories read the member's old assignment, so they go before the member changes. */
     consumer_step_compare(&next, grant->member, &state->arena);
     rebalance_tracker_step(state, group, grant->member, &next);
+    owner_tracker_step(state, group, grant->member, &next);
     consumer_step_member(&state->cow, group, grant->member, &next);
     rebalance_tracker_progress(state, group);
     state_account_group(state, group, group->members_count);

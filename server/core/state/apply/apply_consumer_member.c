@@ -4,8 +4,10 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/names.h"
 #include "server/core/state/apply/apply_consumer.h"
+#include "server/core/state/apply/owner_tracker.h"
 #include "server/core/state/apply/rebalance_tracker.h"
 #include "server/core/state/group/lost_offsets.h"
+#include "server/core/state/group/owner_history.h"
 
 static bool ids_are_valid(const struct group *group,
                           const struct member *old,
@@ -139,6 +141,7 @@ static void put(struct apply *apply,
         /* A static member's successor does not inherit its partitions. */
         struct consumer_step release = {.removed = consumer_lists(old)};
         rebalance_tracker_step(state, group, old, &release);
+        owner_tracker_release_all(state, group, old, OWNER_CAUSE_RESTART);
     }
     replace(state, group, old, &fields, record->is_rejoin);
 }
@@ -232,7 +235,7 @@ void apply_consumer_fenced(struct apply *apply, const void *body)
         }
         struct member_state fields = member_state_of(old);
         rebalance_tracker_cause(apply->state, group, record->cause, &fields);
-        consumer_fence_member(&apply->state->cow, group, old, record->is_replaced);
+        consumer_fence_member(apply->state, group, old, record->is_replaced, record->cause);
     }
 
     /* A fenced member subscribes to nothing, yet keeps the group from being empty. Retention
@@ -254,6 +257,7 @@ void apply_consumer_removed(struct apply *apply, const void *body)
 
     int32_t before = group->members_count;
     rebalance_tracker_removal(state, group, record->cause, record->members, record->members_count);
+    owner_tracker_removal(state, group, record->cause, record->members, record->members_count);
     consumer_remove_members(&state->cow, group, record->members, record->members_count);
     group_policy_prune(state, group); /* a drain ends with its member */
     if (group->members_count == 0) {

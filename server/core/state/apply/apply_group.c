@@ -3,6 +3,7 @@
 #include "server/core/state/apply/apply.h"
 #include "server/core/state/apply/rebalance_tracker.h"
 #include "server/core/state/consumer/consumer_assignment.h"
+#include "server/core/state/group/owner_history.h"
 #include "server/core/state/group/rebalance_history.h"
 
 void apply_group_created(struct apply *apply, const void *body)
@@ -45,6 +46,7 @@ void apply_group_claimed(struct apply *apply, const void *body)
     group->account = record->account;
     state_count_usage(state, group->account, usage, 1);
     rebalance_history_charge(state, group);
+    owner_history_charge(state, group);
 }
 
 void apply_member_pending(struct apply *apply, const void *body)

@@ -1,10 +1,12 @@
 /* Record group_downgraded: converts a consumer group and its members to a classic group. */
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply_consumer.h"
+#include "server/core/state/apply/owner_tracker.h"
 #include "server/core/state/apply/rebalance_tracker.h"
 #include "server/core/state/consumer/consumer_assignment.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/consumer/owners_change.h"
+#include "server/core/state/group/owner_history.h"
 
 enum { ARENA_RETAINED_BYTES = 64 << 10 };
 
@@ -55,6 +57,9 @@ static void downgrade(struct state *state,
     convert_members(state, group, &next);
 
     /* A classic group does not track owners, so every partition loses its owner. */
+    for (int32_t i = 0; i < count; i++) {
+        owner_tracker_release_all(state, group, group->members[i], OWNER_CAUSE_CONVERSION);
+    }
     owners_change_notify_all(state, group);
     consumer_drop(cow, group);
     consumer_drop_version(cow, group->consumer, group->cow_epoch);

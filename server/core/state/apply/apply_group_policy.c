@@ -3,6 +3,7 @@
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/apply/rebalance_tracker.h"
 #include "server/core/state/group/lost_offsets.h"
+#include "server/core/state/records/feature_level.h"
 
 static int16_t check(const struct state *state,
                      const struct group *group,
@@ -24,9 +25,15 @@ static int16_t check(const struct state *state,
 }
 
 /* Enters [change] into the group's history as the cause of a rebalance. */
-static void track(struct state *state, struct group *group, const struct policy_rule *change)
+static void track(struct state *state,
+                  struct group *group,
+                  const struct policy_rule *change,
+                  bool is_for_seek)
 {
     int8_t cause = (int8_t)group_policy_cause(change);
+    if (is_for_seek && state->totals.feature_level >= FEATURE_LEVEL_PLACEMENT) {
+        cause = CAUSE_SEEK;
+    }
     const struct member *drained = NULL;
     if (change->kind == POLICY_DRAIN) {
         drained = group_member_by_id(group, change->subject);
@@ -86,9 +93,8 @@ static void store(struct state *state,
     }
 }
 
-void apply_group_policy(struct apply *apply, const void *body)
+static void change_policy(struct apply *apply, const struct record_group_policy *record, bool is_for_seek)
 {
-    const struct record_group_policy *record = body;
     struct policy_rules changes = {record->rules, record->rules_count};
     struct state *state = apply->state;
     struct group_slot *slot = apply_find_group(apply, record->group, KAFKA_GROUP_ID_NOT_FOUND);
@@ -127,8 +133,18 @@ void apply_group_policy(struct apply *apply, const void *body)
         state_account_group(state, group, group->members_count);
         return;
     }
-    track(state, group, changes.at);
+    track(state, group, changes.at, is_for_seek);
     apply_consumer_raise(apply, group, record->epoch);
     rebalance_tracker_progress(state, group);
     state_update_group(state, group, group->members_count);
+}
+
+void apply_group_policy(struct apply *apply, const void *body)
+{
+    change_policy(apply, body, /*is_for_seek=*/false);
+}
+
+void apply_seek_pauses(struct apply *apply, const struct record_group_policy *record)
+{
+    change_policy(apply, record, /*is_for_seek=*/true);
 }

@@ -5,6 +5,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/apply/member_upgrade.h"
+#include "server/core/state/apply/owner_tracker.h"
 #include "server/core/state/apply/rebalance_tracker.h"
 #include "server/core/state/consumer/consumer_owners.h"
 
@@ -66,6 +67,7 @@ static void upgrade(struct state *state, struct group *group, struct group *next
         group->consumer->classic_topics_version = state->totals.topics_version;
     }
     rebalance_tracker_progress(state, group);
+    owner_tracker_upgraded(state, group);
     state_update_group(state, group, group->members_count);
 }
 

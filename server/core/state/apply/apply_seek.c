@@ -100,7 +100,7 @@ static void add_pauses(struct apply *apply,
     }
     if (pauses.rules_count > 0) {
         qsort(pauses.rules, (size_t)pauses.rules_count, sizeof *pauses.rules, group_policy_compare);
-        apply_group_policy(apply, &pauses);
+        apply_seek_pauses(apply, &pauses);
     }
 }
 
@@ -121,7 +121,7 @@ static void remove_pauses(struct apply *apply, const struct group *group, int32_
         }
     }
     if (resume.rules_count > 0) {
-        apply_group_policy(apply, &resume);
+        apply_seek_pauses(apply, &resume);
     }
 }
 

@@ -124,6 +124,9 @@ void rebalance_edit_set_trigger(struct rebalance_edit *edit, const struct member
     rebalance->client_id = rebalance_edit_text(edit, member->client_id);
     rebalance->client_host = rebalance_edit_text(edit, member->client_host);
     rebalance->session_timeout_ms = member->session_timeout_ms;
+    if (member->consumer != NULL && member->consumer->former_name.len > 0) {
+        rebalance->instance_id = rebalance_edit_text(edit, member->consumer->former_name);
+    }
     if (member->consumer != NULL && member->consumer->worker != NULL) {
         rebalance->process = rebalance_edit_text(edit, member->consumer->worker->process);
     }
@@ -192,7 +195,7 @@ struct span rebalance_edit_text(struct rebalance_edit *edit, struct span text)
 
 struct span rebalance_edit_name(struct rebalance_edit *edit, const struct member *member)
 {
-    return rebalance_edit_text(edit, rebalance_history_name(member));
+    return rebalance_edit_text(edit, rebalance_history_recorded_name(member));
 }
 
 /* Returns null in a numbered topic. The name is copied, because the partition may be reused. */

@@ -57,7 +57,7 @@ void rebalance_edit_assign(struct rebalance_edit *edit, struct range_set set, st
 
 static inline bool rebalance_edit_is_policy(int8_t cause)
 {
-    return cause >= CAUSE_SETTINGS && cause <= CAUSE_UNDRAIN;
+    return (cause >= CAUSE_SETTINGS && cause <= CAUSE_UNDRAIN) || cause == CAUSE_SEEK;
 }
 
 #endif

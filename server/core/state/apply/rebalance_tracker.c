@@ -340,6 +340,15 @@ static void track_unreleased(struct state *state, struct group *group, const str
     }
 }
 
+/* Whether the member's removal only completes one that has begun a rebalance already. */
+static bool was_announced(const struct member *member, int8_t cause)
+{
+    if (member->consumer != NULL && member->consumer->fence_cause == CAUSE_OPERATOR) {
+        return cause == CAUSE_LEAVE || cause == CAUSE_SESSION;
+    }
+    return cause == CAUSE_LEAVE && consumer_is_leaving_worker(member);
+}
+
 /* Returns the first of [members] whose removal starts a rebalance, or NULL. */
 static const struct member *find_first_removed(const struct group *group,
                                                int8_t cause,
@@ -348,11 +357,7 @@ static const struct member *find_first_removed(const struct group *group,
 {
     for (int32_t i = 0; i < count; i++) {
         const struct member *member = group_member_by_id(group, members[i]);
-        if (member == NULL) {
-            continue;
-        }
-        bool was_announced = cause == CAUSE_LEAVE && consumer_is_leaving_worker(member);
-        if (!was_announced) {
+        if (member != NULL && !was_announced(member, cause)) {
             return member;
         }
     }
@@ -374,7 +379,7 @@ static const struct member *find_first_silent(const struct group *group,
 {
     for (int32_t i = 0; i < count; i++) {
         const struct member *member = group_member_by_id(group, members[i]);
-        if (member != NULL && !has_left_before(member)) {
+        if (member != NULL && !has_left_before(member) && !was_announced(member, CAUSE_SESSION)) {
             return member;
         }
     }

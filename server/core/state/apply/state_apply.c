@@ -6,6 +6,7 @@
 #include "server/core/state/apply/apply.h"
 #include "server/core/state/apply/rebalance_edit.h"
 #include "server/core/state/consumer/owner_epoch.h"
+#include "server/core/state/group/owner_history.h"
 #include "server/core/state/restore_fence.h"
 
 enum { ARENA_RETAINED_BYTES = 256 << 10 };
@@ -105,6 +106,7 @@ static void finish(struct state *state, uint64_t offsets_before)
     /* The flush can take the history over its limit, and both steps change hashed rows. */
     rebalance_edit_flush(state);
     rebalance_history_trim(state);
+    owner_history_trim(state);
     state_update_hash(state);
 }
 

@@ -3,9 +3,11 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "server/core/state/apply/apply.h"
+#include "server/core/state/apply/owner_tracker.h"
 #include "server/core/state/apply/rebalance_tracker.h"
 #include "server/core/state/consumer/consumer_edit.h"
 #include "server/core/state/consumer/owner_epoch.h"
+#include "server/core/state/group/owner_history.h"
 #include "server/core/state/restore_fence.h"
 
 /* Workers of the old cluster may still hold leases, so they are fenced and keep their shards. */
@@ -17,11 +19,12 @@ static void empty_consumer(struct state *state, struct group *group)
         const struct member *member = group->members[i];
         if (consumer_is_worker(member) && member->consumer->current != NULL) {
             const bool is_replaced = false;
-            consumer_fence_member(&state->cow, group, member, is_replaced);
+            consumer_fence_member(state, group, member, is_replaced, OWNER_CAUSE_RESTORE);
         } else {
             ids[count++] = member->id;
         }
     }
+    owner_tracker_removal(state, group, OWNER_CAUSE_RESTORE, ids, count);
     consumer_remove_members(&state->cow, group, ids, count);
     group_policy_prune(state, group);
     consumer_set_assignment_epoch(group, group->generation);
@@ -82,6 +85,7 @@ bool state_fence(struct state *state, int32_t restores)
         struct group *group = state_edit_group(state, slot);
         fence_group(state, group, increment);
     }
+    owner_history_trim(state);
     state_update_hash(state);
     return true;
 }

@@ -1,6 +1,7 @@
 #include "server/core/state/apply/worker_step.h"
 
 #include "rpc/base/minmax.h"
+#include "server/core/state/apply/owner_tracker.h"
 #include "server/core/state/apply/rebalance_tracker.h"
 #include "server/core/state/consumer/consumer_edit.h"
 #include "server/core/state/consumer/owner_epoch.h"
@@ -171,9 +172,10 @@ void worker_step_apply(struct apply *apply,
         .back_ms = step->back_ms,
     };
 
-    /* The history reads the member's old assignment, so it goes before the member changes. */
+    /* The histories read the member's old assignment, so they go before the member changes. */
     consumer_step_compare(&next, member, arena);
     rebalance_tracker_step(state, group, member, &next);
+    owner_tracker_step(state, group, member, &next);
     consumer_step_member(&state->cow, group, member, &next);
     rebalance_tracker_progress(state, group);
     state_account_group(state, group, group->members_count);

@@ -7,6 +7,7 @@
 #include "server/core/limits.h"
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/consumer/owners_change.h"
+#include "server/core/state/group/owner_history.h"
 #include "server/core/state/state_size.h"
 
 /* ---- Accounting ---- */
@@ -269,10 +270,11 @@ void consumer_replace_member(struct cow *cow,
     }
 }
 
-void consumer_fence_member(struct cow *cow,
+void consumer_fence_member(struct state *state,
                            struct group *group,
                            const struct member *old,
-                           bool is_replaced)
+                           bool is_replaced,
+                           int8_t cause)
 {
     struct member_state fields = member_state_of(old);
     fields.instance_id = SPAN_NULL;
@@ -282,13 +284,18 @@ void consumer_fence_member(struct cow *cow,
         worker.is_replaced = true;
     }
     static const struct consumer_subscription nothing;
-    fields.consumer = &(struct consumer_member){.subscription = &nothing,
-                                                .worker = consumer_is_worker(old) ? &worker : NULL,
-                                                .state = CONSUMER_FENCED};
+    struct consumer_member consumer = {.subscription = &nothing,
+                                       .worker = consumer_is_worker(old) ? &worker : NULL,
+                                       .state = CONSUMER_FENCED};
+    if (owner_history_is_recording(state, group) && owner_cause_is_known(cause)) {
+        consumer.fence_cause = cause;
+        consumer.former_name = consumer_is_fenced(old) ? old->consumer->former_name : old->instance_id;
+    }
+    fields.consumer = &consumer;
 
     /* A rejoin under the same member id resets the epoch, and makes all partitions revoking. */
     const bool is_rejoin = true;
-    consumer_replace_member(cow, group, old, &fields, is_rejoin);
+    consumer_replace_member(&state->cow, group, old, &fields, is_rejoin);
 }
 
 int32_t consumer_remove_members(struct cow *cow,

@@ -36,10 +36,11 @@ void consumer_replace_member(struct cow *cow,
                              bool is_rejoin);
 /* Moves the member to CONSUMER_FENCED: it loses its subscription and must revoke everything.
  * [is_replaced]: another worker takes its name. */
-void consumer_fence_member(struct cow *cow,
+void consumer_fence_member(struct state *state,
                            struct group *group,
                            const struct member *old,
-                           bool is_replaced);
+                           bool is_replaced,
+                           int8_t cause);
 /* Removes the members with these ids. Returns how many there were. */
 int32_t consumer_remove_members(struct cow *cow,
                                 struct group *group,

@@ -32,6 +32,13 @@ struct pending_member {
     int32_t session_timeout_ms;
 };
 
+/* This version's part of the group's owner history. Read it through owner_history.h. */
+struct owner_history {
+    struct owner_rows *shared; /* NULL: empty */
+    int32_t first;
+    int32_t count;
+};
+
 /* Extension with the fields that an offsets-only group does not need. Copied with the group. */
 struct group_ext {
     struct blob *protocol_type; /* group_protocol_type() */
@@ -51,6 +58,7 @@ struct group_ext {
     struct group_policy *policy;       /* group/group_policy.h; NULL: no rules */
     struct group_seek *seek;           /* group/group_seek.h; NULL: none */
     struct rebalance_history *history; /* NULL: empty */
+    struct owner_history owners;
     struct group_cutover *cutover;     /* group_cutover_of(); each version has its own */
     uint64_t members_hash; /* sum over members and pending ids; included in group.hash */
 };

@@ -55,6 +55,10 @@ static uint64_t hash_consumer(uint64_t hash, const struct consumer_member *consu
     if (worker != NULL) {
         hash = hash_worker(hash, worker);
     }
+    if (consumer->fence_cause != CAUSE_NONE || !span_is_null(consumer->former_name)) {
+        hash = hash_word(hash, (uint8_t)consumer->fence_cause);
+        hash = hash_span(hash, consumer->former_name);
+    }
     return hash;
 }
 
@@ -111,17 +115,21 @@ uint64_t member_compute_hash(const struct member *member, uint64_t group)
 
 /* ---- Allocation ---- */
 
-static size_t worker_texts_len(const struct consumer_member *consumer)
+static size_t consumer_texts_len(const struct consumer_member *consumer)
 {
     const struct consumer_worker *worker = consumer->worker;
-    return worker == NULL ? 0 : worker->address.len + worker->user.len + worker->process.len;
+    size_t len = consumer->former_name.len;
+    if (worker != NULL) {
+        len += worker->address.len + worker->user.len + worker->process.len;
+    }
+    return len;
 }
 
 /* The bytes of the member's allocation that [consumer] needs. */
 static size_t consumer_size(const struct consumer_member *consumer)
 {
     size_t worker_size = consumer->worker == NULL ? 0 : sizeof *consumer->worker;
-    return sizeof *consumer + worker_size + worker_texts_len(consumer);
+    return sizeof *consumer + worker_size + consumer_texts_len(consumer);
 }
 
 /* Copies [from] to [at]. */
@@ -132,6 +140,7 @@ static struct consumer_member *put_consumer(uint8_t *at,
     struct consumer_member *consumer = (struct consumer_member *)(void *)at;
     *consumer = *from;
     consumer->subscription = subscription;
+    at = (uint8_t *)(consumer + 1);
     if (from->worker != NULL) {
         consumer->worker = (struct consumer_worker *)(void *)(consumer + 1);
         *consumer->worker = *from->worker;
@@ -140,6 +149,7 @@ static struct consumer_member *put_consumer(uint8_t *at,
         consumer->worker->user = memory_put(&at, from->worker->user);
         consumer->worker->process = memory_put(&at, from->worker->process);
     }
+    consumer->former_name = memory_put(&at, from->former_name);
     return consumer;
 }
 
@@ -203,7 +213,7 @@ static struct member *allocate(struct cow *cow,
     size_t bytes = MEMBER_BYTES + data; /* what limits count, not what is allocated */
     size_t consumer_part = 0;
     if (consumer != NULL) {
-        bytes += MEMBER_CONSUMER_BYTES + subscription->bytes + worker_texts_len(consumer);
+        bytes += MEMBER_CONSUMER_BYTES + subscription->bytes + consumer_texts_len(consumer);
         consumer_part = (consumer_size(consumer) + ALIGN - 1) / ALIGN * ALIGN;
     }
     ensure(bytes + from->assignment.len <= UINT32_MAX);

@@ -40,6 +40,14 @@ struct span rebalance_history_name(const struct member *member)
     return name.len > 0 ? name : member->member_id;
 }
 
+struct span rebalance_history_recorded_name(const struct member *member)
+{
+    if (member->consumer != NULL && member->consumer->former_name.len > 0) {
+        return member->consumer->former_name;
+    }
+    return rebalance_history_name(member);
+}
+
 int32_t rebalance_history_count(const struct group *group)
 {
     return group_ext(group)->history == NULL ? 0 : group_ext(group)->history->count;

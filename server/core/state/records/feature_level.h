@@ -11,7 +11,8 @@ enum feature_level {
     FEATURE_LEVEL_FIRST = 1,
     /* A group records from which other cluster its offsets came: state/group/group_origin.h. */
     FEATURE_LEVEL_ORIGIN = 2,
-    /* A classic member keeps its epoch while its assignment stays: consumer_is_reconciled(). */
+    /* A classic member keeps its epoch while its assignment stays: consumer_is_reconciled().
+     * A group records the owners of its shards: state/group/owner_history.h. */
     FEATURE_LEVEL_PLACEMENT = 3,
 };
 

@@ -98,7 +98,7 @@ const char *rebalance_cause_name(enum rebalance_cause cause)
         [CAUSE_SETTINGS] = "settings", [CAUSE_PAUSE] = "pause",       [CAUSE_RESUME] = "resume",
         [CAUSE_PIN] = "pin",           [CAUSE_UNPIN] = "unpin",       [CAUSE_DRAIN] = "drain",
         [CAUSE_UNDRAIN] = "undrain",   [CAUSE_DELAY] = "delay",       [CAUSE_BACKOFF] = "backoff",
-        [CAUSE_WARMUP] = "warmup",
+        [CAUSE_WARMUP] = "warmup", [CAUSE_SEEK] = "seek", [CAUSE_SCALE_UP] = "scale_up", [CAUSE_SCALE_DOWN] = "scale_down",
     };
     ensure((size_t)cause < sizeof names / sizeof names[0] && names[cause] != NULL);
     return names[cause];

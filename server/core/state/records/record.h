@@ -56,6 +56,10 @@ enum rebalance_cause {
     CAUSE_DELAY,    /* the rebalance delay of a spare or a draining member ended */
     CAUSE_BACKOFF,  /* a shard's back-off began or ended, or its strikes expired */
     CAUSE_WARMUP,   /* a member finished warming up shards */
+    /* From FEATURE_LEVEL_PLACEMENT on. */
+    CAUSE_SEEK,       /* a seek began or ended */
+    CAUSE_SCALE_UP,   /* the rebalance delay of a spare ended */
+    CAUSE_SCALE_DOWN, /* that of a draining member ended */
     CAUSES          /* the number of causes */
 };
 

@@ -4,6 +4,7 @@
 #include "server/core/limits.h"
 #include "server/core/state/consumer/consumer_edit.h"
 #include "server/core/state/consumer/consumer_owners.h"
+#include "server/core/state/group/owner_history.h"
 #include "server/core/state/snapshot/consumer_rows.h"
 
 bool consumer_restore_group(struct cow *cow,
@@ -187,7 +188,9 @@ static struct member *new_member(struct cow *cow,
                                      .first_version = row->first_version};
     struct consumer_member consumer = {.subscription = &subscription,
                                        .worker = row->is_worker ? &worker : NULL,
-                                       .is_classic = row->is_classic};
+                                       .is_classic = row->is_classic,
+.fence_cause = row->fence_cause,
+.former_name = row->former_name};
     struct member_state whole = member_state_of(base);
     whole.consumer = &consumer;
     return member_new(cow, group, &whole);
@@ -204,6 +207,9 @@ bool consumer_restore_member(struct state *state,
         return false;
     }
     if (!subscription_is_valid(group, base, row) || !targets_are_valid(group, row)) {
+        return false;
+    }
+    if (!owner_cause_is_known(row->fence_cause)) {
         return false;
     }
     struct consumer_step step;

@@ -82,5 +82,7 @@ struct snapshot_consumer_member consumer_member_row(const struct member *member,
         .version = worker->version,
         .back_ms = worker->back_ms,
         .prepare_ms = worker->prepare_ms,
+        .fence_cause = consumer->fence_cause,
+        .former_name = consumer->former_name,
     };
 }

@@ -1,5 +1,6 @@
 #include "server/core/limits.h"
 #include "server/core/state/group/group_seek.h"
+#include "server/core/state/group/owner_history.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/snapshot/consumer_rows.h"
 #include "server/core/state/snapshot/restore.h"
@@ -286,6 +287,31 @@ bool restore_rebalance(struct snapshot_reader *restore, const void *body)
         return false;
     }
     return rebalance_history_put(restore->state, restore->group, &rebalance);
+}
+
+bool restore_owner_change(struct snapshot_reader *restore, const void *body)
+{
+    const struct snapshot_owner_change *row = body;
+    struct state *state = restore->state;
+    struct owner_change change = {
+        .id = row->id,
+        .stamp_ms = row->stamp_ms,
+        .owner_epoch = row->owner_epoch,
+        .cause = row->cause,
+        .member = row->member_name,
+        .trigger = row->trigger_name,
+        .shards = {ranges_read(&state->arena, row->shards, row->shards_count), row->shards_count},
+    };
+    int32_t count = owner_history_count(restore->group);
+    bool is_newest = owner_history_before(restore->group, row->id) == count;
+    if (!is_newest || row->id >= state->next_id || !owner_cause_is_known(row->cause)) {
+        return false;
+    }
+    if (change.shards.at == NULL || change.shards.count == 0) {
+        return false;
+    }
+    owner_history_restore(state, restore->group, &change, row->total_bytes);
+    return state->owner_histories.used <= OWNER_HISTORY_BYTES;
 }
 
 /* Offsets must ascend by topic and partition, so that no partition appears twice. */

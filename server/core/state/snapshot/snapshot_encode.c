@@ -6,6 +6,7 @@
 #include "rpc/kafka/codec.h"
 #include "server/core/containers/hash.h"
 #include "server/core/state/group/group_seek.h"
+#include "server/core/state/group/owner_history.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/core/state/snapshot/consumer_rows.h"
@@ -274,6 +275,25 @@ static void put_group_row(struct encoding *encoding, const struct group *group)
     put(encoding, SNAPSHOT_GROUP, &row);
 }
 
+static void put_owner_history(struct encoding *encoding, const struct group *group)
+{
+    for (int32_t i = 0; i < owner_history_count(group); i++) {
+        const struct owner_change *change = owner_history_at(group, i);
+        struct snapshot_owner_change row = {
+            .id = change->id,
+            .total_bytes = owner_history_total_at(group, i),
+            .stamp_ms = change->stamp_ms,
+            .owner_epoch = change->owner_epoch,
+            .cause = change->cause,
+            .member_name = change->member,
+            .trigger_name = change->trigger,
+            .shards = ranges_write(&encoding->arena, change->shards.at, change->shards.count),
+            .shards_count = change->shards.count,
+        };
+        put(encoding, SNAPSHOT_OWNER_CHANGE, &row);
+    }
+}
+
 /* The rows after the group's own do not name it. They belong to it by their position. */
 static void put_group(struct encoding *encoding, const struct group *group)
 {
@@ -295,6 +315,7 @@ static void put_group(struct encoding *encoding, const struct group *group)
             rebalance_history_encoded(group, i, &encoding->arena)};
         put(encoding, SNAPSHOT_REBALANCE, &rebalance);
     }
+    put_owner_history(encoding, group);
 
     /* The order of the rows in memory may differ between nodes, but their snapshots must not. */
     const struct offset_row **sorted = offsets_sorted(&group->offsets, &encoding->sorting);

@@ -327,7 +327,7 @@ static const uint8_t ranks[SNAPSHOT_ROWS_END] = {
     [SNAPSHOT_CONSUMER_GROUP] = 6, [SNAPSHOT_CONSUMER_PATTERN] = 7,
     [SNAPSHOT_MEMBER] = 8,         [SNAPSHOT_CONSUMER_MEMBER] = 8,
     [SNAPSHOT_PENDING] = 9,        [SNAPSHOT_REBALANCE] = 9,
-    [SNAPSHOT_OFFSETS] = 10,       [SNAPSHOT_STAGED] = 11,
+    [SNAPSHOT_OWNER_CHANGE] = 9, [SNAPSHOT_OFFSETS] = 10,       [SNAPSHOT_STAGED] = 11,
     [SNAPSHOT_ACL] = 12,           [SNAPSHOT_QUOTA] = 13,
     [SNAPSHOT_GROUP_ROUTE] = 14,   [SNAPSHOT_END] = 15,
 };
@@ -376,6 +376,7 @@ static bool restore_body(struct snapshot_reader *restore, unsigned row, unsigned
         [SNAPSHOT_PENDING] = restore_pending,
         [SNAPSHOT_OFFSETS] = restore_offsets,
         [SNAPSHOT_REBALANCE] = restore_rebalance,
+        [SNAPSHOT_OWNER_CHANGE] = restore_owner_change,
         [SNAPSHOT_STAGED] = restore_staged,
         [SNAPSHOT_ACL] = restore_acl,
         [SNAPSHOT_QUOTA] = restore_quota,

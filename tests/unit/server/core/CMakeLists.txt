@@ -39,6 +39,7 @@ core_test(apply state/apply
     test_consumer_target.c
     test_group.c
     test_migration.c
+    test_owner_history.c
     test_shards.c
     test_shards_group.c
     test_staging.c

@@ -9,6 +9,7 @@
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/group_seek.h"
 #include "server/core/state/group_routes.h"
+#include "server/core/state/records/feature_level.h"
 
 static int32_t delay_of(const struct group *group)
 {
@@ -203,12 +204,42 @@ static void install(struct coordinator *c,
     }
 }
 
+/* The cause of a rebalance if the delay of [member] has ended, and otherwise CAUSE_NONE. */
+static enum rebalance_cause delay_cause(const struct coordinator *c,
+                                        const struct group_runtime *runtime,
+                                        const struct member *member)
+{
+    struct plan_member key = plan_identify(member);
+    const struct plan_member *entry = plan_find(runtime->consumer->placement.plan, &key);
+    int32_t delay_ms = delay_of(runtime->slot->committed);
+    if (entry == NULL || plan_member_due_ms(entry, delay_ms) > c->now_ms) {
+        return CAUSE_NONE;
+    }
+    if (state_totals(c->state)->feature_level < FEATURE_LEVEL_PLACEMENT) {
+        return CAUSE_DELAY;
+    }
+    return entry->role == PLAN_SPARE ? CAUSE_SCALE_UP : CAUSE_SCALE_DOWN;
+}
+
 static void wait_ended(void *ctx, struct deadline *deadline)
 {
     struct consumer_runtime *cg = container_of(deadline, struct consumer_runtime, placement.due);
     struct coordinator *c = ctx;
-    bool is_warmup_due = cg->placement.plan->warmup_due_ms <= c->now_ms;
-    target_request(c, cg->runtime, is_warmup_due ? CAUSE_WARMUP : CAUSE_DELAY);
+    if (cg->placement.plan->warmup_due_ms <= c->now_ms) {
+        target_request(c, cg->runtime, CAUSE_WARMUP);
+        return;
+    }
+
+    const struct group *group = cg->runtime->slot->committed;
+    for (int32_t i = 0; i < group->members_count; i++) {
+        enum rebalance_cause cause = delay_cause(c, cg->runtime, group->members[i]);
+        if (cause != CAUSE_NONE) {
+            target_request(c, cg->runtime, cause);
+            cg->requested_for = group->members[i]->id;
+            return;
+        }
+    }
+    target_request(c, cg->runtime, CAUSE_DELAY); /* that member is gone */
 }
 
 void placement_init(struct coordinator *c, struct group_runtime *runtime)

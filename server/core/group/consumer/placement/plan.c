@@ -109,16 +109,19 @@ const struct plan_member *plan_find(const struct placement_plan *plan,
     return found;
 }
 
+int64_t plan_member_due_ms(const struct plan_member *member, int32_t delay_ms)
+{
+    if (member->role == PLAN_SPARE) {
+        return member->joined_ms + delay_ms;
+    }
+    return member->role == PLAN_ACTIVE ? member->drain_ms : PLAN_NEVER;
+}
+
 int64_t plan_due_ms(const struct placement_plan *plan, int32_t delay_ms)
 {
     int64_t first_ms = plan->warmup_due_ms;
     for (int32_t i = 0; i < plan->members_count; i++) {
-        const struct plan_member *member = &plan->members[i];
-        if (member->role == PLAN_SPARE) {
-            first_ms = min(first_ms, member->joined_ms + delay_ms);
-        } else if (member->role == PLAN_ACTIVE) {
-            first_ms = min(first_ms, member->drain_ms);
-        }
+        first_ms = min(first_ms, plan_member_due_ms(&plan->members[i], delay_ms));
     }
     return first_ms;
 }

@@ -71,6 +71,8 @@ struct plan_member plan_identify(const struct member *member);
 /* The entry of the same member, or NULL. [plan] may be NULL. O(log members). */
 const struct plan_member *plan_find(const struct placement_plan *plan,
                                     const struct plan_member *key);
+/* When a spare or a draining member stops waiting; PLAN_NEVER for any other. */
+int64_t plan_member_due_ms(const struct plan_member *member, int32_t delay_ms);
 /* When the first spare, draining member or move stops waiting, or PLAN_NEVER. */
 int64_t plan_due_ms(const struct placement_plan *plan, int32_t delay_ms);
 

@@ -125,6 +125,7 @@ void target_request(struct coordinator *c,
                     enum rebalance_cause cause)
 {
     runtime->consumer->requested = cause;
+    runtime->consumer->requested_for = 0;
     runtime->consumer->has_only_joins = false;
     runtime_mark_dirty(c, runtime);
 }
@@ -152,7 +153,8 @@ static void raise_epoch(struct coordinator *c, struct group_runtime *runtime)
     struct buf records = BUF_EMPTY;
     struct record_consumer_rebalance record = {.group = runtime->slot->committed->id,
                                                .epoch = batch_next_epoch(runtime),
-                                               .cause = (int8_t)runtime->consumer->requested};
+                                               .member = runtime->consumer->requested_for,
+.cause = (int8_t)runtime->consumer->requested};
     record_append(&records, RECORD_CONSUMER_REBALANCE, &record);
     pending_write_propose(c, runtime, &records, on_raised, on_not_raised);
 }
