@@ -22,6 +22,7 @@ add_library(health STATIC
     health/check_patterns.c
     health/check_progress.c
     health/check_rebalancing.c
+    health/check_recovery.c
     health/check_rejections.c
     health/check_restarts.c
     health/check_retention.c

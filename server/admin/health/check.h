@@ -101,6 +101,10 @@ struct group_track {
     bool has_result;
     struct group_health result;
 
+    /* For check_recovery(). */
+    bool was_unhealthy;   /* and has not been seen to run since */
+    int64_t unhealthy_ms; /* when it last was */
+
     /* For check_departure(). */
     int64_t empty_ms;          /* when it last had no members */
     int64_t empty_since_ms;    /* group_ext.empty_since_ms at the last check */
@@ -139,6 +143,8 @@ struct check {
     bool is_settled;         /* the members have been the same for longer than a step of a deploy */
     bool has_present_member; /* one that is not away */
     /* From check_departure(). */
+    uint64_t pause_reason_hash; /* of the first paused shard */
+    bool has_several_pause_reasons;
     bool were_consumers_closed; /* the group has no offsets, and is empty on purpose */
     bool has_last_departed;     /* the last present member has, since the previous check */
     /* From check_shards(). */
@@ -354,6 +360,8 @@ const struct rejection *check_rejections_find_repeating(const struct check *chec
                                                         health_rejection_match_fn *matches,
                                                         struct span name);
 void check_rebalancing(struct check *check);
+/* Runs after all other checks. */
+void check_recovery(struct check *check);
 void check_restarts(struct check *check);
 void check_retention(struct check *check);
 void check_foreign_changes(struct check *check);

@@ -192,12 +192,7 @@ static bool time_rebalance(struct check *check)
 /* A new leader learns of hangs and failures from each worker's next heartbeat. */
 static void await_heartbeat(struct check *check, const struct member *member)
 {
-    if (!check->is_inherited) {
-        return;
-    }
-    struct session_view session = member_view_session(check->slot, member);
-    bool is_silent_since_failover = session.is_inherited && session.heard_ms < 0;
-    if (!session.exists || is_silent_since_failover) {
+    if (check->is_inherited && member_view_is_unheard(check->slot, member)) {
         check_await(check, FINDING_STALLED);
         check_await(check, FINDING_FAILING);
     }
@@ -210,6 +205,27 @@ static void report_awaited(struct check *check, const struct member *member)
     finding->count++;
     check_name_member(check, FINDING_REBALANCE_STUCK, member->id);
     finding_set_detail(finding, "for %lld s", (long long)waited_ms / 1000);
+}
+
+/* A removed member that is running learns of it at once, and stops. It subscribes to nothing, so the
+ * check of the shards may not even visit those that it holds. */
+static void check_removed(struct check *check, const struct member *member)
+{
+    if (!consumer_is_fenced(member) || consumer_count_ranges(member) == 0) {
+        return;
+    }
+    struct session_view session = member_view_session(check->slot, member);
+    int64_t waited_ms = check->track->checked_ms - session.began_ms;
+    if (!session.exists || waited_ms < check->brief_ms / 4) {
+        return;
+    }
+
+    struct finding *finding = &check->findings[FINDING_REBALANCE_STUCK];
+    check_name_member(check, FINDING_REBALANCE_STUCK, member->id);
+    if (finding->count++ == 0) {
+        finding->remedy = REMEDY_REMOVED_HOLDER;
+        finding_set_detail(finding, "removed %lld s ago", (long long)waited_ms / 1000);
+    }
 }
 
 /* A shard takes up its owner's room until it is released, so the rest of the worker's target may
@@ -383,6 +399,7 @@ void check_members(struct check *check)
         }
 
         check_silence_member(check, member);
+        check_removed(check, member);
         if (is_stuck && is_awaited(check->slot, member)) {
             report_awaited(check, member);
         }

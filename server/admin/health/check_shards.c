@@ -55,14 +55,23 @@ static void report_paused(struct check *check, const struct sample *sample)
 
     struct finding *finding = &check->findings[FINDING_PAUSED];
     bool is_first = check_report(check, FINDING_PAUSED, sample);
-    if (is_first && pause->text.len > 0) {
-        finding_set_text(finding, pause->text);
+    uint64_t reason_hash = hash_of_span(pause->text.len > 0 ? pause->text : SPAN_EMPTY);
+    if (is_first) {
+        check->pause_reason_hash = reason_hash;
+        if (pause->text.len > 0) {
+            finding_set_text(finding, pause->text);
+        }
+    } else if (reason_hash != check->pause_reason_hash) {
+        check->has_several_pause_reasons = true;
+        finding_set_detail(finding, "for different reasons");
     }
 
     /* The default command resumes the listed shards. That would cancel a seek, and is not enough
      * if more than these are paused. */
     if (group_seek_is_waiting(group)) {
         finding->remedy = REMEDY_WAITING_SEEK;
+    } else if (check->has_several_pause_reasons) {
+        finding->remedy = REMEDY_SEVERAL_PAUSES;
     } else if (pause->partition < 0 || finding->count > FINDING_EXAMPLES) {
         finding->remedy = REMEDY_WIDE_PAUSE;
     }
@@ -81,7 +90,12 @@ static void check_moving(struct check *check, const struct sample *sample)
     stuck->count = stuck->members_count; /* this finding counts members, not shards */
 
     /* The command removes the first member, so the advice must fit that one. */
-    if (stuck->members[0] == sample->owner->id && consumer_is_worker(sample->owner)) {
+    if (stuck->members[0] != sample->owner->id) {
+        return;
+    }
+    if (consumer_is_fenced(sample->owner)) {
+        stuck->remedy = REMEDY_REMOVED_HOLDER;
+    } else if (consumer_is_worker(sample->owner)) {
         stuck->remedy = REMEDY_LONG_RELEASE;
     }
 }

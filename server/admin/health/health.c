@@ -487,6 +487,8 @@ static void run_check(struct health *health,
     if (is_console_consumer(slot->committed)) {
         check.is_disabled[FINDING_STALLED] = true;
         check.is_disabled[FINDING_LAGGING] = true;
+        check.is_disabled[FINDING_NO_MEMBERS] = true;
+        check.is_disabled[FINDING_NO_SUBSCRIBER] = true;
     }
 
     if (check.track == NULL) {
@@ -512,6 +514,7 @@ static void run_check(struct health *health,
     }
     check_foreign_changes(&check);
     check_denial(&check);
+    check_recovery(&check);
     check_marks(&check);
     report_broken_invariants(&check);
 

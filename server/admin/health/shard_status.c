@@ -5,6 +5,7 @@
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"
+#include "server/core/view/member_view.h"
 #include "server/core/view/shard_view.h"
 
 /* A worker withdraws its report at the latest when the work has run for a minute. This leaves
@@ -139,10 +140,24 @@ enum shard_status shard_status_of(const struct health *health,
     return SHARD_STATUS_RUNNING;
 }
 
+enum shard_status shard_status_shown(const struct health *health,
+                                     const struct group_slot *slot,
+                                     const struct topic *topic,
+                                     int32_t partition,
+                                     const struct member *owner,
+                                     struct health_time time)
+{
+    enum shard_status status = shard_status_of(health, slot, topic, partition, owner, time);
+    if (status != SHARD_STATUS_RUNNING || !coordinator_is_leading(health->coordinator)) {
+        return status;
+    }
+    return member_view_is_unheard(slot, owner) ? SHARD_STATUS_UNKNOWN : status;
+}
+
 const char *shard_status_name(enum shard_status status)
 {
     static const char *const names[SHARD_STATUSES] = {
-        "inactive", "unlisted", "finished", "waiting",     "running", "moving",
+        "inactive", "unlisted", "finished", "waiting",     "running", "unknown", "moving",
         "paused",   "unowned",  "stalled",  "backing_off", "failing"};
     return names[status];
 }

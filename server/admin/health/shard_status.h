@@ -16,6 +16,7 @@ enum shard_status {
     SHARD_STATUS_FINISHED, /* the group has consumed it, or it is retired */
     SHARD_STATUS_WAITING,  /* for its ancestors */
     SHARD_STATUS_RUNNING,
+    SHARD_STATUS_UNKNOWN, /* only from shard_status_shown() */
     SHARD_STATUS_MOVING, /* its owner has been asked to release it */
     SHARD_STATUS_PAUSED,
     SHARD_STATUS_UNOWNED,
@@ -56,6 +57,15 @@ enum shard_status shard_status_of(const struct health *health,
                                   int32_t partition,
                                   const struct member *owner,
                                   struct health_time time);
+/* The same for an operator. Workers report failures and stalls to each leader anew, so a shard is
+ * not called running until this leader has heard its owner. The findings wait for that by
+ * themselves. */
+enum shard_status shard_status_shown(const struct health *health,
+                                     const struct group_slot *slot,
+                                     const struct topic *topic,
+                                     int32_t partition,
+                                     const struct member *owner,
+                                     struct health_time time);
 /* "running", for example. */
 const char *shard_status_name(enum shard_status status);
 

@@ -215,7 +215,7 @@ static size_t add_shard(struct overview *view, int32_t index, int32_t partition)
     const struct member *owner = group_topics_owner(&view->topics, index, partition);
     const struct offset_row *row = offsets_find(&slot->committed->offsets, topic->id, partition);
     struct health_time time = health_report_time(view->exchange, view->wall_ms);
-    enum shard_status status = shard_status_of(health, slot, topic, partition, owner, time);
+    enum shard_status status = shard_status_shown(health, slot, topic, partition, owner, time);
     struct lag lag = lag_of(health, slot, topic, partition, row, time);
 
     struct block *block = block_of(view, owner);

@@ -166,7 +166,7 @@ static bool read_row(const struct listing *list, const struct entry *entry, stru
     row->owner = group_topics_owner(&list->topics, entry->topic, partition);
     row->offset = offsets_find(&row->slot->committed->offsets, row->topic->id, partition);
     struct health_time time = health_report_time(list->exchange, list->now_ms);
-    row->status = shard_status_of(health_of(list->exchange), row->slot, row->topic, partition,
+    row->status = shard_status_shown(health_of(list->exchange), row->slot, row->topic, partition,
                                   row->owner, time);
     row->mark =
         health_shard_mark(health_of(list->exchange), list->topics.group, row->topic->id, partition);

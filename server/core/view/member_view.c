@@ -26,6 +26,15 @@ struct session_view member_view_session(const struct group_slot *slot, const str
     return view;
 }
 
+bool member_view_is_unheard(const struct group_slot *slot, const struct member *member)
+{
+    if (member->consumer == NULL) {
+        return false;
+    }
+    struct session_view session = member_view_session(slot, member);
+    return !session.exists || (session.is_inherited && session.heard_ms < 0);
+}
+
 int64_t member_view_failures(const struct group_slot *slot, const struct member *member)
 {
     if (slot->runtime == NULL || !consumer_is_worker(member)) {

@@ -22,6 +22,9 @@ struct session_view {
 };
 struct session_view member_view_session(const struct group_slot *slot, const struct member *member);
 
+/* Whether a member of a consumer group has sent this leader no heartbeat yet. */
+bool member_view_is_unheard(const struct group_slot *slot, const struct member *member);
+
 /* The failures that a worker has reported to this leader; -1: it is no worker, or has no session.
  */
 int64_t member_view_failures(const struct group_slot *slot, const struct member *member);

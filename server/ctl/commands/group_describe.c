@@ -179,7 +179,7 @@ static enum ctl_status add_statuses(struct client *client,
                                     const struct description *description)
 {
     static const char *const wanted[] = {"failing", "backing_off", "stalled", "paused",
-                                         "waiting", "finished",    "unlisted"};
+                                         "waiting", "finished",    "unlisted", "unknown"};
     json_t *first;
     json_t *statuses = json_object();
     char *route = client_path("/v1/groups/", name, "/shards?");

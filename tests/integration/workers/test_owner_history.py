@@ -83,12 +83,12 @@ class OwnerHistory(worker_api.Case):
         self.begin(shards=1)
         member = self.worker("a")
         self.settle([member], [1])
-        seek = {"offsets": [{"topic": "jobs", "partition": 0, "offset": 0}]}
+        seek = {"offsets": [{"topic": "jobs", "partition": 0, "offset": 0}], "force": True}
         self.assertLess(http_api.post(self.cluster, 1, "/v1/groups/g/seek", seek).status, 300)
         self.wait(lambda: member.send_heartbeat() and len(self.story("jobs/0")) == 2, 10, "no seek")
-        http_api.post(self.cluster, 1, "/v1/groups/g/pause", {})
+        http_api.post(self.cluster, 1, "/v1/groups/g/pause", {"all": True})
         self.settle([member], [0])
-        self.ctl("group resume g")
+        self.ctl("group resume g --all")
         self.settle([member], [1])
         self.assertEqual(
             self.story("jobs/0"),
@@ -102,7 +102,7 @@ class OwnerHistory(worker_api.Case):
         removed, other = self.worker("removed"), self.worker("other")
         self.settle([removed, other], [1, 1])
         (shard,) = removed.shards
-        body = {"member_id": removed.id}
+        body = {"member": removed.id}
         http_api.post(self.cluster, 1, "/v1/groups/g/remove-member", body)
         self.assertEqual(removed.send().status, 410)
         removed.leave()
@@ -121,7 +121,7 @@ class OwnerHistory(worker_api.Case):
         self.settle([old, new], [1, 1])
         (shard,) = new.shards
         self.assertEqual(self.rebalances()[-1], ("scale_up", "new"))
-        http_api.post(self.cluster, 1, "/v1/groups/g/drain", {"member": "new"})
+        http_api.post(self.cluster, 1, "/v1/groups/g/drain", {"member": "new", "wait_for_spare": True})
         self.settle([old, new], [2, 0])
         self.assertEqual(self.rebalances()[-1], ("scale_down", "new"))
         self.assertEqual(

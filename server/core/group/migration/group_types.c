@@ -17,7 +17,10 @@ static void process_consumer_group(struct coordinator *c, struct group_runtime *
 
 static bool is_consumer_group_idle(const struct group_runtime *runtime)
 {
-    return consumer_runtime_is_idle(runtime) && runtime->consumer->strikes.topics.count == 0;
+    /* Strikes and the last error of a paused shard outlast the members. */
+    const struct consumer_runtime *cg = runtime->consumer;
+    bool has_memories = cg->strikes.topics.count > 0 || failures_has_paused(runtime);
+    return consumer_runtime_is_idle(runtime) && !has_memories;
 }
 
 const struct runtime_kinds group_types = {

@@ -109,6 +109,18 @@ static bool is_kept_by_pause(const struct group *group, const struct failure_rep
     return report->count > 0 && group_policy_pause(group, report->topic, report->partition) != NULL;
 }
 
+bool failures_has_paused(const struct group_runtime *runtime)
+{
+    uint64_t at = 0;
+    const struct shard_failure *shard;
+    while ((shard = sorted_array_next(&runtime->consumer->failures.shards, &at)) != NULL) {
+        if (is_kept_by_pause(runtime->slot->committed, &shard->report)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Expires what is known of the shard, and frees the entry when nothing is left. */
 static void sweep_shard(struct coordinator *c,
                         struct group_runtime *runtime,
@@ -167,7 +179,8 @@ static void sweep(void *ctx, struct deadline *deadline)
     if (failures->shards.count > 0 || failures->incomplete_until_ms != 0) {
         deadline_set(&c->deadlines, deadline, c->now_ms + SWEEP_MS);
     }
-    if (failures->is_check_due) {
+    /* An empty group's runtime may have stayed only for this table. */
+    if (failures->is_check_due || cg->runtime->slot->committed->members_count == 0) {
         runtime_mark_dirty(c, cg->runtime);
     }
 }

@@ -66,6 +66,8 @@ void failures_report_stall(struct coordinator *c,
                            uint64_t topic,
                            int32_t partition,
                            const struct stall_report *report);
+/* Whether the table has the last report of a paused shard. */
+bool failures_has_paused(const struct group_runtime *runtime);
 /* Records that a report was ignored because of a limit. */
 void failures_mark_incomplete(struct coordinator *c, struct failures *failures);
 /* Forgets on which workers shards have failed. Selects them like strikes_reset(). */

@@ -1,0 +1,95 @@
+"""A shard is running, and a group healthy, only if the leader knows it."""
+
+import signal
+
+from tests.harness import groups, http_api, timing, worker_api
+from tests.integration.workers import test_health
+
+
+class KnownHealth(test_health.Case):
+    def shard(self, number=0):
+        return self.get(f"/v1/groups/g/shards?topic=jobs&shard={number}")["shards"][0]
+
+    def post(self, path, body):
+        response = http_api.post(self.cluster, self.cluster.wait_leader(), path, body)
+        self.assertLess(response.status, 300, response)
+
+    def pause(self, shard, reason):
+        self.post("/v1/groups/g/pause", {"shards": [shard], "reason": reason})
+
+    def owner(self, count=1):
+        member = worker_api.Member(self.cluster, name="w")
+        self.settle([member], [count])
+        return member
+
+    def test_a_shard_is_unknown_until_a_new_leader_has_heard_its_owner(self):
+        self.watch(n=3, shards=1)
+        member = self.owner()
+        self.assertEqual(self.shard()["status"], "running")
+        self.cluster.kill(self.cluster.wait_leader(), signal.SIGKILL)
+        self.assertEqual(self.shard()["status"], "unknown")
+        member.report_failures()
+        self.assertEqual(self.shard()["status"], "failing")
+
+    def test_an_unhealthy_group_does_not_recover_by_losing_its_worker(self):
+        self.watch(threshold_ms=3000, shards=1)
+        member = self.owner()
+        self.until("failing", step=member.report_failures)
+        member.leave()
+        verdicts = set()
+        self.until("no_members", step=lambda: verdicts.add(self.get("/v1/groups/g/health")["health"]))
+        self.assertNotIn("healthy", verdicts)
+        member = self.owner()
+        self.until(step=member.send_heartbeat)
+
+    def test_a_healthy_group_may_be_empty_for_a_deploy(self):
+        self.watch(threshold_ms=600_000, shards=1)
+        member = self.owner()
+        self.until(step=member.send_heartbeat)
+        member.leave()
+        self.wait(lambda: self.get("/v1/groups/g/health")["not_running"], 20, "it is not checked")
+        self.assertEqual(self.findings(), {})
+
+    def test_a_removed_member_that_stays_silent_gets_the_command_that_frees_its_shards(self):
+        self.watch(shards=1)
+        dead = self.owner()
+        offsets = [{"topic": "jobs", "partition": 0, "offset": 0}]
+        self.post("/v1/groups/g/seek", {"offsets": offsets, "remove_owner": True, "force": True})
+        found = self.until("rebalance_stuck")
+        self.assertEqual(found["command"], f"rosterctl group remove-member g {dead.id} --force --execute")
+        self.cure(found)
+        self.owner()
+
+    def test_pauses_with_different_reasons_are_not_resumed_together(self):
+        self.watch(shards=2)
+        member = self.owner(2)
+        self.pause("jobs/0", "safe to resume any time")
+        self.assertIn("safe to resume", self.until("paused", step=member.send_heartbeat)["message"])
+        self.pause("jobs/1", "DO NOT RESUME")
+        self.settle([member], [0])
+        self.wait(lambda: self.findings()["paused"]["count"] == 2, 10, "a pause is missing")
+        found = self.findings()["paused"]
+        self.assertNotIn("safe to resume", found["message"])
+        self.assertEqual(found["command"], "rosterctl group describe g")
+
+    def test_a_paused_shard_keeps_its_last_error_when_its_worker_stops(self):
+        self.watch(shards=1)
+        member = self.owner()
+        member.report_failures()
+        self.pause("jobs/0", "to look into it")
+        self.settle([member], [0])
+        member.leave()
+        self.owner(0)
+        self.assertEqual(self.shard()["last_error"], "broken")
+
+    def test_a_killed_console_consumer_is_no_error(self):
+        self.watch(n=3, shards=1)
+        self.report_ends(0)
+        names = "console-consumer-1", "g"
+        for name in names:
+            member = self.member(self.cluster, name, "m", session_ms=timing.SESSION_MS)
+            groups.rebalance([member], [("jobs", 0)])
+        self.wait(lambda: not any(map(self.findings, names)), 10, "they are not checked")
+        self.report_ends(100)
+        self.until("no_members")
+        self.assertEqual(self.findings(names[0]), {})
