@@ -117,6 +117,7 @@ struct port {
     struct log_rate unauthenticated_floods;
     struct log_rate hosts;
     struct log_rate failed_logins;
+    struct log_rate kafka_clients;
     struct log_rate tls_mismatches; /* plaintext on a TLS port, or the reverse */
     struct log_rate unrouted;       /* requests that have not reached their route */
 };

@@ -2,6 +2,7 @@
 
 #include "server/admin/cron_status.h"
 #include "server/admin/health/check.h"
+#include "server/core/coordinator.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"

@@ -127,7 +127,24 @@ static struct span decrypt(struct http_conn *conn, struct span cipher)
     return plain;
 }
 
-struct span transport_read(struct http_conn *conn, size_t max)
+/* A Kafka request begins with its length, whose first byte is zero. Its client would take the first
+ * bytes of any HTTP response for a length of 1.2 GB, and allocate that. */
+static bool is_kafka(struct span first_bytes)
+{
+    return first_bytes.data[0] == 0;
+}
+
+static void reject_kafka(struct http_conn *conn)
+{
+    struct port *port = conn->port;
+    log_limited(&port->kafka_clients, LOG_LEVEL_WARN,
+                "kafka_unexpected listener=%s client=%s effect=closed reason=\"this port is for "
+                "HTTP; Kafka clients go to port %d\"",
+                port->options.name, conn->client_host, port->env->config->advertised[0].at.port);
+    conn->transport.is_at_end = true;
+}
+
+static struct span read_plaintext(struct http_conn *conn, size_t max)
 {
     struct http_transport *transport = &conn->transport;
     struct span bytes = SPAN_EMPTY;
@@ -151,6 +168,20 @@ struct span transport_read(struct http_conn *conn, size_t max)
         return decrypt(conn, bytes);
     }
     return transport->is_at_end ? SPAN_EMPTY : bytes;
+}
+
+struct span transport_read(struct http_conn *conn, size_t max)
+{
+    struct span bytes = read_plaintext(conn, max);
+    if (bytes.len == 0 || conn->transport.has_plaintext) {
+        return bytes;
+    }
+    if (is_kafka(bytes)) {
+        reject_kafka(conn);
+        return SPAN_EMPTY;
+    }
+    conn->transport.has_plaintext = true;
+    return bytes;
 }
 
 bool transport_has_input(const struct http_transport *transport)

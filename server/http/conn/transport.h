@@ -25,6 +25,7 @@ struct http_transport {
     bool has_stepped;    /* a handshake step has finished, and the session must be read */
     bool may_read;       /* the socket may have bytes, or their end */
     bool has_begun;      /* bytes have been read */
+    bool has_plaintext;  /* transport_read() has returned some */
     bool is_at_end;      /* the socket's end has been read */
     bool has_sent_close; /* close_notify was sent */
     bool is_shut;        /* nothing more will go; further bytes are dropped */
