@@ -3,10 +3,24 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "rpc/base/memory.h"
 #include "rpc/build.h"
+#include "server/core/state/group/lost_offsets.h"
 #include "server/core/state/records/feature_level.h"
 #include "server/system/backup_file.h"
 #include "server/system/crash.h"
+
+static bool has_lost_offsets(const struct snapshot_view *frozen)
+{
+    const void **groups = memory_new((frozen->groups.used + 1) * sizeof *groups);
+    size_t count = cow_array_list(&frozen->groups, groups);
+    bool has_lost = false;
+    for (size_t i = 0; i < count && !has_lost; i++) {
+        has_lost = lost_offsets_pause(groups[i]) != NULL;
+    }
+    free(groups);
+    return has_lost;
+}
 
 void backup_encode(const struct backup_origin *origin,
                    struct snapshot_view *frozen,
@@ -24,6 +38,9 @@ void backup_encode(const struct backup_origin *origin,
                               (json_int_t)totals->index, "state_hash", hash, "topics",
                               (json_int_t)totals->topics, "groups", (json_int_t)totals->groups,
                               "offsets", (json_int_t)totals->offsets);
+    if (has_lost_offsets(frozen)) {
+        json_object_set_new(about, "has_lost_offsets", json_true());
+    }
     backup_file_begin(file, about);
     state_encode(frozen, file);
     backup_file_end(file);

@@ -116,7 +116,7 @@ static const char *next_operand(const struct line *line)
 {
     const char *form = line->command->operands;
     for (int i = commands_count_words(line->command); i < line->argc; i++) {
-        if (strcmp(form, "[GROUP...]") == 0) {
+        if (strcmp(form, "[GROUP...]") == 0 || strcmp(form, "GROUP...") == 0) {
             break; /* every further operand is a group too */
         }
         form += strcspn(form, " ");

@@ -260,7 +260,10 @@ enum ctl_status backup_run(struct ctl *ctl, int argc, char **argv)
 
 void backup_warn_if_empty(const struct backup_file *file)
 {
-    if (ctl_integer(file->about, "offsets") == 0) {
+    /* Many services save no offsets, but they have groups. */
+    bool is_suspect =
+        ctl_integer(file->about, "groups") == 0 || ctl_is_true(file->about, "has_lost_offsets");
+    if (is_suspect && ctl_integer(file->about, "offsets") == 0) {
         ctl_error(
             "this backup has no offsets. If its cluster was formed again after a loss, "
             "use a backup with another identity than %s",

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/shell.h"
+#include "rpc/base/ensure.h"
 #include "server/ctl/cli/duration.h"
 #include "server/ctl/cli/suggestion.h"
 #include "server/ctl/cli/terminal.h"
@@ -13,7 +14,7 @@
 #include "server/ctl/commands/doctor_listeners.h"
 #include "server/ctl/commands/group_members.h"
 
-enum { NAMED_GROUPS = 10 };
+enum { NAMED_GROUPS = 10, FINDINGS_PER_KIND = 3 };
 
 /* Deeper than a suggested command, so that a worker's wrapped error does not look like one. */
 enum { WRAP_INDENT = 4 };
@@ -161,20 +162,67 @@ static void print_finding(const struct ctl *ctl, const json_t *finding, int othe
     json_decref(index);
 }
 
-/* After a failover all groups are unknown, so each reason for that is printed only once. */
+/* The findings that have this one's code and advice, up to it. [seen] has those of all kinds. */
+static json_t *add_to_its_kind(json_t *seen, const json_t *finding)
+{
+    char *key;
+    ensure(asprintf(&key, "%s %s", ctl_text(finding, "code"), ctl_text(finding, "advice")) > 0);
+    if (json_object_get(seen, key) == NULL) {
+        json_object_set_new(seen, key, json_array());
+    }
+    json_t *kind = json_object_get(seen, key);
+    json_array_append(kind, (json_t *)(uintptr_t)finding);
+    free(key);
+    return kind;
+}
+
+static void print_omitted(const json_t *kind)
+{
+    json_t *names = json_array();
+    for (size_t i = FINDINGS_PER_KIND; i < json_array_size(kind); i++) {
+        json_array_append(names, json_object_get(json_array_get(kind, i), "name"));
+    }
+    const json_t *first = json_array_get(kind, 0);
+    terminal_print("%zu more of these: %s: %s\n", json_array_size(names),
+                   ctl_text(first, "severity"), ctl_text(first, "code"));
+    print_names("  Groups:  ", names, NULL);
+    terminal_print("  `rosterctl doctor GROUP` shows each.\n\n");
+    json_decref(names);
+}
+
+/* After a failover all groups are unknown, so each reason for that is printed only once. Of the
+ * groups that share another finding, all but the first few are only named. */
 static void print_findings(const struct ctl *ctl, const json_t *findings)
 {
     json_t *printed = json_object();
+    json_t *kinds = json_object();
     for (size_t i = 0; i < json_array_size(findings); i++) {
         const json_t *finding = json_array_get(findings, i);
         const char *code = ctl_text(finding, "code");
-        if (!ctl_text_is(finding, "severity", "unknown")) {
+        if (ctl_text_is(finding, "severity", "unknown")) {
+            if (json_object_get(printed, code) == NULL) {
+                json_object_set_new(printed, code, json_true());
+                print_finding(ctl, finding, count(findings, "code", code) - 1);
+            }
+        } else if (!ctl_text_is(finding, "scope", "group")) {
             print_finding(ctl, finding, 0);
-        } else if (json_object_get(printed, code) == NULL) {
-            json_object_set_new(printed, code, json_true());
-            print_finding(ctl, finding, count(findings, "code", code) - 1);
+        } else {
+            const json_t *kind = add_to_its_kind(kinds, finding);
+            if (json_array_size(kind) <= FINDINGS_PER_KIND) {
+                print_finding(ctl, finding, 0);
+            }
         }
     }
+
+    const char *key;
+    const json_t *kind;
+    json_object_foreach(kinds, key, kind)
+    {
+        if (json_array_size(kind) > FINDINGS_PER_KIND) {
+            print_omitted(kind);
+        }
+    }
+    json_decref(kinds);
     json_decref(printed);
 }
 
