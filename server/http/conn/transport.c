@@ -140,7 +140,7 @@ static void reject_kafka(struct http_conn *conn)
     log_limited(&port->kafka_clients, LOG_LEVEL_WARN,
                 "kafka_unexpected listener=%s client=%s effect=closed reason=\"this port is for "
                 "HTTP; Kafka clients go to port %d\"",
-                port->options.name, conn->client_host, port->env->config->advertised[0].at.port);
+                port->options.name, conn->source->host, port->env.config->advertised[0].at.port);
     conn->transport.is_at_end = true;
 }
 
