@@ -38,9 +38,7 @@ void backup_encode(const struct backup_origin *origin,
                               (json_int_t)totals->index, "state_hash", hash, "topics",
                               (json_int_t)totals->topics, "groups", (json_int_t)totals->groups,
                               "offsets", (json_int_t)totals->offsets);
-    if (has_lost_offsets(frozen)) {
-        json_object_set_new(about, "has_lost_offsets", json_true());
-    }
+    json_object_set_new(about, "has_lost_offsets", json_boolean(has_lost_offsets(frozen)));
     backup_file_begin(file, about);
     state_encode(frozen, file);
     backup_file_end(file);

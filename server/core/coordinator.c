@@ -113,7 +113,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
                                                .shards_changed = shards_changed,
                                                .owners_changed = owners_changed,
                                                .owner_recorded = owner_recorded,
-.offset_replaced = offset_replaced,
+                                               .offset_replaced = offset_replaced,
                                                .rewind_ignored = rewind_ignored,
                                                .cutover_changed = cutover_changed,
                                                .shard_resumed = shard_resumed,

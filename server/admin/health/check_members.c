@@ -207,16 +207,19 @@ static void report_awaited(struct check *check, const struct member *member)
     finding_set_detail(finding, "for %lld s", (long long)waited_ms / 1000);
 }
 
-/* A removed member that is running learns of it at once, and stops. It subscribes to nothing, so the
- * check of the shards may not even visit those that it holds. */
+/* A removed member that is running learns of it at once, and gets a threshold to stop. One that had
+ * fallen silent before is probably dead. It subscribes to nothing, so the check of the shards may
+ * not even visit those that it holds. */
 static void check_removed(struct check *check, const struct member *member)
 {
     if (!consumer_is_fenced(member) || consumer_count_ranges(member) == 0) {
         return;
     }
     struct session_view session = member_view_session(check->slot, member);
-    int64_t waited_ms = check->track->checked_ms - session.began_ms;
-    if (!session.exists || waited_ms < check->brief_ms / 4) {
+    int64_t waited_ms = max(check->track->checked_ms - session.fenced_ms, 0);
+    bool was_silent =
+        session.fenced_ms - max(session.heard_ms, session.began_ms) >= check->brief_ms / 2;
+    if (!session.exists || (!was_silent && waited_ms < check->threshold_ms)) {
         return;
     }
 

@@ -37,9 +37,12 @@ void check_recovery(struct check *check)
         return;
     }
 
-    /* If no finding has followed in twice its time, none will. */
+    /* If no finding has followed in twice its time, none will. Kafka consumers may have stopped on
+     * purpose, and the threshold of such a job may be a day. */
+    bool had_workers = check->slot->committed->had_workers;
+    int64_t wait_ms = 2 * (had_workers ? check->threshold_ms : check->brief_ms);
     enum finding_code expected = expected_finding(check);
-    bool has_waited = check_elapsed_ms(check, track->unhealthy_ms) >= 2 * check->threshold_ms;
+    bool has_waited = check_elapsed_ms(check, track->unhealthy_ms) >= wait_ms;
     if (expected == FINDING_CODES || has_waited) {
         track->was_unhealthy = false;
     }

@@ -158,7 +158,7 @@ enum shard_status shard_status_shown(const struct health *health,
 const char *shard_status_name(enum shard_status status)
 {
     static const char *const names[SHARD_STATUSES] = {
-        "inactive", "unlisted", "finished", "waiting",     "running", "unknown", "moving",
-        "paused",   "unowned",  "stalled",  "backing_off", "failing"};
+        "inactive", "unlisted", "finished", "waiting", "running",     "unknown",
+        "moving",   "paused",   "unowned",  "stalled", "backing_off", "failing"};
     return names[status];
 }

@@ -17,7 +17,7 @@ enum shard_status {
     SHARD_STATUS_WAITING,  /* for its ancestors */
     SHARD_STATUS_RUNNING,
     SHARD_STATUS_UNKNOWN, /* only from shard_status_shown() */
-    SHARD_STATUS_MOVING, /* its owner has been asked to release it */
+    SHARD_STATUS_MOVING,  /* its owner has been asked to release it */
     SHARD_STATUS_PAUSED,
     SHARD_STATUS_UNOWNED,
     SHARD_STATUS_STALLED,

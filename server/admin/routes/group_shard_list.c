@@ -116,7 +116,8 @@ static bool read_query(struct listing *list)
     } else if (list->status == SHARD_STATUSES && !span_is_null(query->status)) {
         respond_error(list->exchange, 400, KAFKA_INVALID_REQUEST,
                       "The parameter \"status\" must be one of failing, backing_off, stalled, "
-                      "unowned, paused, moving, running, waiting, finished, unlisted, inactive.");
+                      "unowned, paused, moving, unknown, running, waiting, finished, unlisted, "
+                      "inactive.");
     }
     return !list->exchange->has_responded;
 }
@@ -167,7 +168,7 @@ static bool read_row(const struct listing *list, const struct entry *entry, stru
     row->offset = offsets_find(&row->slot->committed->offsets, row->topic->id, partition);
     struct health_time time = health_report_time(list->exchange, list->now_ms);
     row->status = shard_status_shown(health_of(list->exchange), row->slot, row->topic, partition,
-                                  row->owner, time);
+                                     row->owner, time);
     row->mark =
         health_shard_mark(health_of(list->exchange), list->topics.group, row->topic->id, partition);
     row->stall = shard_view_stall(row->slot, row->topic->id, partition);

@@ -25,7 +25,6 @@ import { areCronJobs, readShards, showShards, statusText, total } from './shards
 import { sparklines } from './sparkline.js';
 import { timeline, timelineLimit } from './timeline.js';
 
-
 function summary(head, settings) {
   const assignor = head.assignor ? ` (${head.assignor})` : '';
   const parts = [STATES[head.state], TYPES[head.type] + assignor];

@@ -1,7 +1,17 @@
 // The last rebalances of a group, the newest first.
 import { link } from './api.js';
 import { h } from './dom.js';
-import { ago, badge, clientOf, clock, count, dateTime, duration, nameOf, who } from './components.js';
+import {
+  ago,
+  badge,
+  clientOf,
+  clock,
+  count,
+  dateTime,
+  duration,
+  nameOf,
+  who,
+} from './components.js';
 
 const UNFOLDED = 2; // this many are initially expanded
 const SHOWN = 20; // unless the link asks for all

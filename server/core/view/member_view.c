@@ -21,6 +21,7 @@ struct session_view member_view_session(const struct group_slot *slot, const str
     if (session->consumer != NULL) {
         view.is_inherited = session->consumer->is_inherited;
         view.began_ms = session->consumer->began_ms;
+        view.fenced_ms = session->consumer->fenced_ms;
         view.heard_ms = session->consumer->heard_ms;
     }
     return view;

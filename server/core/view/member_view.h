@@ -18,6 +18,7 @@ struct session_view {
     /* Only in a consumer group. */
     bool is_inherited; /* it joined under an earlier leader */
     int64_t began_ms;  /* when it joined, or this leader loaded the group */
+    int64_t fenced_ms; /* if it is fenced: since when this leader knows that */
     int64_t heard_ms;  /* when the client last renewed it; -1: not under this leader */
 };
 struct session_view member_view_session(const struct group_slot *slot, const struct member *member);

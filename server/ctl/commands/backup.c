@@ -260,9 +260,9 @@ enum ctl_status backup_run(struct ctl *ctl, int argc, char **argv)
 
 void backup_warn_if_empty(const struct backup_file *file)
 {
-    /* Many services save no offsets, but they have groups. */
-    bool is_suspect =
-        ctl_integer(file->about, "groups") == 0 || ctl_is_true(file->about, "has_lost_offsets");
+    /* Many services save no offsets, but they have groups. An old file does not tell of a loss. */
+    bool may_be_lost = !json_is_false(json_object_get(file->about, "has_lost_offsets"));
+    bool is_suspect = may_be_lost || ctl_integer(file->about, "groups") == 0;
     if (is_suspect && ctl_integer(file->about, "offsets") == 0) {
         ctl_error(
             "this backup has no offsets. If its cluster was formed again after a loss, "

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "rpc/base/shell.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/shell.h"
 #include "server/ctl/cli/duration.h"
 #include "server/ctl/cli/suggestion.h"
 #include "server/ctl/cli/terminal.h"

@@ -178,7 +178,7 @@ static enum ctl_status add_statuses(struct client *client,
                                     const char *name,
                                     const struct description *description)
 {
-    static const char *const wanted[] = {"failing", "backing_off", "stalled", "paused",
+    static const char *const wanted[] = {"failing", "backing_off", "stalled",  "paused",
                                          "waiting", "finished",    "unlisted", "unknown"};
     json_t *first;
     json_t *statuses = json_object();

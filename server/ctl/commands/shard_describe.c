@@ -183,8 +183,8 @@ enum ctl_status shard_describe_run(struct ctl *ctl, int argc, char **argv)
         status = fetch_history(ctl->client, argv[0], "/history", "", &history);
     }
     if (status == CTL_OK) {
-        status = fetch_history(ctl->client, argv[0], "/owner-history?shard=",
-                               ctl_text(shard, "shard"), &owners);
+        status = fetch_history(ctl->client, argv[0],
+                               "/owner-history?shard=", ctl_text(shard, "shard"), &owners);
     }
     if (status == CTL_OK) {
         json_t *names = group_members_history_index(ctl->client, argv[0], history);

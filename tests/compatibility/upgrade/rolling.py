@@ -117,6 +117,17 @@ class UpgradeTest(LifecycleTest):
         error = self.call(lambda client: client.heartbeat(name, member.generation, member.id))
         self.assertEqual(error, 0 if keeps_epoch else REBALANCE_IN_PROGRESS)
 
+    def remove_a_named_worker(self, name):
+        """From level 3 on, the histories keep its name and the cause, and record the seek."""
+        worker = worker_api.Member(self.cluster, name, name="w")
+        self.wait(lambda: worker.send_heartbeat().get("shards"), 10, "it has no shard")
+        offsets = [{"topic": "jobs", "partition": 0, "offset": 1}]
+        seek = {"offsets": offsets, "remove_owner": True, "force": True}
+        leader = self.cluster.wait_leader()
+        response = http_api.post(self.cluster, leader, f"/v1/groups/{name}/seek", seek)
+        self.assertEqual(response.status, 202, response)
+        worker.leave()
+
     def work(self):
         """Causes many kinds of records, and a snapshot if the pass has any. The first members must
         notice nothing, and all nodes must come to the same state."""
@@ -129,6 +140,7 @@ class UpgradeTest(LifecycleTest):
         self.note_history_length(name + "-left")
         self.join_from_another_cluster(name + "-moved")
         self.pass_a_classic_member(name + "-mixed", name)
+        self.remove_a_named_worker(name + "-removed")
         if self.takes_snapshots:
             self.force_snapshots()
         self.assigned(name + "-assigned", 2).leave()

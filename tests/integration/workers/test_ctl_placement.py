@@ -92,7 +92,8 @@ class Commands(worker_api.Case):
         worker_api.call(self.cluster, "DELETE", self.other.path + "?cause=crash")
         self.settle([self.named], [2])
         self.assertRegex(
-            self.ctl(f"shard describe g {moved}"), r"(?s)Strikes +1\n.* big +owned +\d+ +crash of web:42\n"
+            self.ctl(f"shard describe g {moved}"),
+            r"(?s)Strikes +1\n.* big +owned +\d+ +crash of web:42\n",
         )
         self.assertNotRegex(self.ctl(f"shard describe g {kept}"), "Strikes +1|crash|missing")
 

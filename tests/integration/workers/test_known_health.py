@@ -1,6 +1,7 @@
 """A shard is running, and a group healthy, only if the leader knows it."""
 
 import signal
+import time
 
 from tests.harness import groups, http_api, timing, worker_api
 from tests.integration.workers import test_health
@@ -37,7 +38,9 @@ class KnownHealth(test_health.Case):
         self.until("failing", step=member.report_failures)
         member.leave()
         verdicts = set()
-        self.until("no_members", step=lambda: verdicts.add(self.get("/v1/groups/g/health")["health"]))
+        self.until(
+            "no_members", step=lambda: verdicts.add(self.get("/v1/groups/g/health")["health"])
+        )
         self.assertNotIn("healthy", verdicts)
         member = self.owner()
         self.until(step=member.send_heartbeat)
@@ -50,15 +53,31 @@ class KnownHealth(test_health.Case):
         self.wait(lambda: self.get("/v1/groups/g/health")["not_running"], 20, "it is not checked")
         self.assertEqual(self.findings(), {})
 
-    def test_a_removed_member_that_stays_silent_gets_the_command_that_frees_its_shards(self):
-        self.watch(shards=1)
-        dead = self.owner()
+    def remove_by_seek(self):
         offsets = [{"topic": "jobs", "partition": 0, "offset": 0}]
         self.post("/v1/groups/g/seek", {"offsets": offsets, "remove_owner": True, "force": True})
+
+    def test_a_silent_member_that_is_removed_gets_the_command_that_frees_its_shards(self):
+        self.watch(shards=1)
+        self.configure(health_threshold_ms=600_000)
+        dead = self.owner()
+        time.sleep(0.2)  # half of the node's threshold counts as silence
+        self.remove_by_seek()
         found = self.until("rebalance_stuck")
-        self.assertEqual(found["command"], f"rosterctl group remove-member g {dead.id} --force --execute")
-        self.cure(found)
+        self.assertEqual(found["command"], f"rosterctl group remove-member g {dead.id} --force")
+        self.cure({"command": found["command"] + " --execute"})
         self.owner()
+
+    def test_a_running_member_that_is_removed_has_time_to_stop(self):
+        self.watch(threshold_ms=8000, shards=1)
+        self.configure(health_threshold_ms=600_000)
+        member = self.owner()
+        for _ in range(10):  # it is older than any of the node's periods that could apply
+            time.sleep(0.5)
+            member.send_heartbeat()
+        self.remove_by_seek()
+        time.sleep(4)  # two checks
+        self.assertNotIn("rebalance_stuck", self.findings())
 
     def test_pauses_with_different_reasons_are_not_resumed_together(self):
         self.watch(shards=2)

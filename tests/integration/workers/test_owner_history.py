@@ -121,7 +121,9 @@ class OwnerHistory(worker_api.Case):
         self.settle([old, new], [1, 1])
         (shard,) = new.shards
         self.assertEqual(self.rebalances()[-1], ("scale_up", "new"))
-        http_api.post(self.cluster, 1, "/v1/groups/g/drain", {"member": "new", "wait_for_spare": True})
+        http_api.post(
+            self.cluster, 1, "/v1/groups/g/drain", {"member": "new", "wait_for_spare": True}
+        )
         self.settle([old, new], [2, 0])
         self.assertEqual(self.rebalances()[-1], ("scale_down", "new"))
         self.assertEqual(

@@ -11,10 +11,10 @@
 #include "tests/simulation/cluster/clients/standalone.h"
 #include "tests/simulation/cluster/oracle/oracle.h"
 #include "tests/simulation/cluster/streams/stream.h"
+#include "tests/simulation/core/owner_record.h"
 #include "tests/simulation/core/pool.h"
 #include "tests/simulation/core/wire.h"
 #include "tests/unit/rpc/dump.h"
-#include "tests/simulation/core/owner_record.h"
 
 enum {
     REJECTED_INPUTS_PER_MILLE = 300,

@@ -58,6 +58,7 @@ struct consumer_session {
     struct worker_session *worker; /* owned; NULL before the first worker heartbeat */
     struct deadline revoke_due;    /* the revocation timeout */
     int64_t began_ms;              /* when the member joined, or this leader took it over */
+    int64_t fenced_ms;             /* if it is fenced: since when this leader knows that */
     int64_t heard_ms;              /* the last renewal by the client; -1: none */
     int64_t worked_ms;           /* for how long it has had shards, between began_ms and heard_ms */
     int64_t failures;            /* of its work, as reported since began_ms */

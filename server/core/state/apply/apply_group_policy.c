@@ -93,7 +93,9 @@ static void store(struct state *state,
     }
 }
 
-static void change_policy(struct apply *apply, const struct record_group_policy *record, bool is_for_seek)
+static void change_policy(struct apply *apply,
+                          const struct record_group_policy *record,
+                          bool is_for_seek)
 {
     struct policy_rules changes = {record->rules, record->rules_count};
     struct state *state = apply->state;

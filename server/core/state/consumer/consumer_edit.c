@@ -289,7 +289,8 @@ void consumer_fence_member(struct state *state,
                                        .state = CONSUMER_FENCED};
     if (owner_history_is_recording(state, group) && owner_cause_is_known(cause)) {
         consumer.fence_cause = cause;
-        consumer.former_name = consumer_is_fenced(old) ? old->consumer->former_name : old->instance_id;
+        consumer.former_name =
+            consumer_is_fenced(old) ? old->consumer->former_name : old->instance_id;
     }
     fields.consumer = &consumer;
 

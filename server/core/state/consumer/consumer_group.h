@@ -86,7 +86,7 @@ struct consumer_member {
     bool is_classic;                /* uses the classic protocol: JoinGroup, SyncGroup, Heartbeat */
 
     /* For the histories, if the member was fenced at FEATURE_LEVEL_PLACEMENT or later. */
-    int8_t fence_cause;       /* an enum owner_cause, or a rebalance_cause; CAUSE_NONE: it was not */
+    int8_t fence_cause;      /* an enum owner_cause, or a rebalance_cause; CAUSE_NONE: it was not */
     struct span former_name; /* the instance id that it has lost; null: none */
 
     /* The reconciliation state: set by the record consumer_current. */

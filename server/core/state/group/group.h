@@ -59,8 +59,8 @@ struct group_ext {
     struct group_seek *seek;           /* group/group_seek.h; NULL: none */
     struct rebalance_history *history; /* NULL: empty */
     struct owner_history owners;
-    struct group_cutover *cutover;     /* group_cutover_of(); each version has its own */
-    uint64_t members_hash; /* sum over members and pending ids; included in group.hash */
+    struct group_cutover *cutover; /* group_cutover_of(); each version has its own */
+    uint64_t members_hash;         /* sum over members and pending ids; included in group.hash */
 };
 
 struct group {

@@ -7,7 +7,7 @@
 #include "server/core/state/records/feature_level.h"
 #include "server/core/state/state_edit.h"
 
-/* What a change is charged. The charge for a shard bounds the cost of owner_counts_add().
+/* What a change is charged. The charge for a shard bounds how many owner_counts_add() visits.
  * [replicated] */
 enum { CHANGE_BYTES = 144, RANGE_BYTES = 16, SHARD_BYTES = 4 };
 
@@ -236,7 +236,8 @@ void owner_history_add(struct state *state, struct group *group, const struct ow
      * all of its size has been added. */
     if (count > OWNER_HISTORY_OWNERS) {
         uint64_t bytes = (uint64_t)group_ext(group)->owners.shared->bytes;
-        uint64_t period = UINT64_C(1) << (63 - __builtin_clzll(bytes)); /* a power of two, so it rarely changes */
+        uint64_t period =
+            UINT64_C(1) << (63 - __builtin_clzll(bytes)); /* a power of two, so it rarely changes */
         if (total / period != before / period) {
             drop_obsolete(state, group);
         }

@@ -90,15 +90,20 @@ const void *record_decode(enum record_type type,
 const char *rebalance_cause_name(enum rebalance_cause cause)
 {
     static const char *const names[] = {
-        [CAUSE_NONE] = "none",         [CAUSE_JOIN] = "join",         [CAUSE_CHANGE] = "change",
-        [CAUSE_LEAVE] = "leave",       [CAUSE_SESSION] = "session",   [CAUSE_REJOIN] = "rejoin",
-        [CAUSE_SYNC] = "sync",         [CAUSE_OPERATOR] = "operator", [CAUSE_FAILOVER] = "failover",
-        [CAUSE_SIZE] = "size",         [CAUSE_TOPICS] = "topics",     [CAUSE_LOAD] = "load",
-        [CAUSE_CRASH] = "crash",       [CAUSE_WATCHDOG] = "watchdog", [CAUSE_FAILURE] = "failure",
-        [CAUSE_SETTINGS] = "settings", [CAUSE_PAUSE] = "pause",       [CAUSE_RESUME] = "resume",
-        [CAUSE_PIN] = "pin",           [CAUSE_UNPIN] = "unpin",       [CAUSE_DRAIN] = "drain",
-        [CAUSE_UNDRAIN] = "undrain",   [CAUSE_DELAY] = "delay",       [CAUSE_BACKOFF] = "backoff",
-        [CAUSE_WARMUP] = "warmup", [CAUSE_SEEK] = "seek", [CAUSE_SCALE_UP] = "scale_up", [CAUSE_SCALE_DOWN] = "scale_down",
+        [CAUSE_NONE] = "none",         [CAUSE_JOIN] = "join",
+        [CAUSE_CHANGE] = "change",     [CAUSE_LEAVE] = "leave",
+        [CAUSE_SESSION] = "session",   [CAUSE_REJOIN] = "rejoin",
+        [CAUSE_SYNC] = "sync",         [CAUSE_OPERATOR] = "operator",
+        [CAUSE_FAILOVER] = "failover", [CAUSE_SIZE] = "size",
+        [CAUSE_TOPICS] = "topics",     [CAUSE_LOAD] = "load",
+        [CAUSE_CRASH] = "crash",       [CAUSE_WATCHDOG] = "watchdog",
+        [CAUSE_FAILURE] = "failure",   [CAUSE_SETTINGS] = "settings",
+        [CAUSE_PAUSE] = "pause",       [CAUSE_RESUME] = "resume",
+        [CAUSE_PIN] = "pin",           [CAUSE_UNPIN] = "unpin",
+        [CAUSE_DRAIN] = "drain",       [CAUSE_UNDRAIN] = "undrain",
+        [CAUSE_DELAY] = "delay",       [CAUSE_BACKOFF] = "backoff",
+        [CAUSE_WARMUP] = "warmup",     [CAUSE_SEEK] = "seek",
+        [CAUSE_SCALE_UP] = "scale_up", [CAUSE_SCALE_DOWN] = "scale_down",
     };
     ensure((size_t)cause < sizeof names / sizeof names[0] && names[cause] != NULL);
     return names[cause];

@@ -29,7 +29,7 @@ enum record_type {
 };
 
 /* Why a generation started or a member was removed. In a record this only affects the group's
- * history, except in consumer_fenced. That is hashed, so a new cause needs a feature level. */
+ * histories. They are hashed, so a new cause needs a feature level. */
 enum rebalance_cause {
     CAUSE_NONE,
     CAUSE_JOIN,     /* a member joined */
@@ -60,7 +60,7 @@ enum rebalance_cause {
     CAUSE_SEEK,       /* a seek began or ended */
     CAUSE_SCALE_UP,   /* the rebalance delay of a spare ended */
     CAUSE_SCALE_DOWN, /* that of a draining member ended */
-    CAUSES          /* the number of causes */
+    CAUSES            /* the number of causes */
 };
 
 /* The word for log lines, "leave" for example. */

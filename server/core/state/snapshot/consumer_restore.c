@@ -189,8 +189,8 @@ static struct member *new_member(struct cow *cow,
     struct consumer_member consumer = {.subscription = &subscription,
                                        .worker = row->is_worker ? &worker : NULL,
                                        .is_classic = row->is_classic,
-.fence_cause = row->fence_cause,
-.former_name = row->former_name};
+                                       .fence_cause = row->fence_cause,
+                                       .former_name = row->former_name};
     struct member_state whole = member_state_of(base);
     whole.consumer = &consumer;
     return member_new(cow, group, &whole);

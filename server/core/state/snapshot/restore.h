@@ -38,7 +38,8 @@ bool restore_accept_id(struct snapshot_reader *restore, uint64_t id);
 
 typedef bool restore_fn(struct snapshot_reader *restore, const void *body);
 restore_fn restore_group, restore_member, restore_pending, restore_consumer_group,
-    restore_consumer_pattern, restore_consumer_member, restore_rebalance, restore_owner_change, restore_offsets;
+    restore_consumer_pattern, restore_consumer_member, restore_rebalance, restore_owner_change,
+    restore_offsets;
 /* Validates the group after its last row. Returns false if it would fail group_check(). */
 bool restore_finish_group(struct snapshot_reader *restore);
 

@@ -191,6 +191,7 @@ void consumer_session_arm(struct coordinator *c,
 {
     consumer_session_touch(c, session, member);
     session->consumer->began_ms = c->now_ms;
+    session->consumer->fenced_ms = c->now_ms;
     session->consumer->heard_ms = -1;
     session->consumer->worked_ms = 0;
     session->consumer->is_inherited = false;

@@ -39,6 +39,7 @@ void fencing_begin(struct coordinator *c, struct member_session *session)
         rebalance_limiter_count_leave(c, session);
     }
     session_cancel_removal(session);
+    session->consumer->fenced_ms = c->now_ms;
     session->consumer->progress.created = c->next_sequence;
     deadline_clear(&c->deadlines, &session->consumer->revoke_due);
     if (!deadline_is_set(&session->expiry)) { /* it expired while removal was pending */

@@ -154,7 +154,7 @@ static void raise_epoch(struct coordinator *c, struct group_runtime *runtime)
     struct record_consumer_rebalance record = {.group = runtime->slot->committed->id,
                                                .epoch = batch_next_epoch(runtime),
                                                .member = runtime->consumer->requested_for,
-.cause = (int8_t)runtime->consumer->requested};
+                                               .cause = (int8_t)runtime->consumer->requested};
     record_append(&records, RECORD_CONSUMER_REBALANCE, &record);
     pending_write_propose(c, runtime, &records, on_raised, on_not_raised);
 }
