@@ -1841,7 +1841,7 @@ ROUTES = (
     ("GET", "/v1/groups/{group}/overview", "rich", "", None),
     ("GET", "/v1/groups/{group}/lag-history", "crowd", "", None),
     ("GET", "/v1/groups/{group}/history", "crowd", "", None),
-    ("GET", "/v1/groups/{group}/owner-history", "crowd", "?shard=t0/0", None),
+    ("GET", "/v1/groups/{group}/owner-history", "crowd", "?shard=t00000/0", None),
     ("GET", "/v1/groups/{group}/health", "crowd", "", None),
     ("POST", "/v1/groups/{group}/remove-member", "crowd", "", lambda e, i: {"member": "m" * 60000}),
     ("PUT", "/v1/groups/{group}/start", "rich", "", lambda e, i: {"start_from": "earliest"}),
