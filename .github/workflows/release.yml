@@ -38,7 +38,7 @@ jobs:
         run: grep -F "project(roster VERSION ${GITHUB_REF_NAME#v} " CMakeLists.txt
       - uses: ./.github/actions/tools
       - run: deploy/package --release --out .build/files ${{ inputs.allow_outdated && '--allow-outdated' || '' }}
-      - run: deploy/python -m pytest -m slow tests/compatibility/test_architectures.py
+      - run: PATH=$(deploy/install-cmake):$PATH deploy/python -m pytest -m slow tests/compatibility/test_architectures.py
       - uses: actions/upload-artifact@v7
         with:
           name: release
