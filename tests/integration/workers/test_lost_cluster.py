@@ -59,6 +59,9 @@ class LostCluster(worker_api.Case):
             worker = worker_api.Member(self.cluster, "g", process="vm:1", **session)
             worker.send_heartbeat(rejoin=is_rejoin)
             worker.leave()
+        for other in {"process": "vm:2"}, {"process": "vm:1", "topics": ["mail"]}:
+            worker = worker_api.Member(self.cluster, "g", rejoin=True, **other, **session)
+            self.assert_rejected(worker.send(), 409, "This cluster is new")
 
     def test_a_running_worker_waits_for_the_import(self):
         self.begin(settings=SETTINGS, shards=1)

@@ -41,23 +41,25 @@ bool departed_has(const struct coordinator *c, struct span group_id, struct span
     return has(c, key_of(group_id, member_id));
 }
 
-/* Differs from the key of a member id with the same text. */
-static uint64_t process_key_of(struct span group_id, struct span process)
+/* Two workers may name the same process. With other topics, one says nothing about the other. */
+static uint64_t process_key_of(const struct worker_heartbeat_request *request)
 {
-    return ~key_of(group_id, process);
+    uint64_t hash = hash_span(hash_of_span(request->group_id), request->process);
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        hash = hash_span(hash, request->topics[i]);
+    }
+    return hash_end(hash);
 }
 
-void departed_add_process(struct coordinator *c,
-                          struct span group_id,
-                          struct span process,
-                          int32_t for_ms)
+void departed_add_process(struct coordinator *c, const struct worker_heartbeat_request *request)
 {
-    add(c, process_key_of(group_id, process), for_ms);
+    add(c, process_key_of(request), request->session_timeout_ms);
 }
 
-bool departed_has_process(const struct coordinator *c, struct span group_id, struct span process)
+bool departed_has_process(const struct coordinator *c,
+                          const struct worker_heartbeat_request *request)
 {
-    return has(c, process_key_of(group_id, process));
+    return has(c, process_key_of(request));
 }
 
 bool departed_by_restore(const struct coordinator *c, const struct member *member)

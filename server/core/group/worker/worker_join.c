@@ -166,9 +166,7 @@ static bool may_join(const struct worker_heartbeat *hb)
 /* Whether a worker that rejoins is known to have been a member of this cluster. */
 static bool was_here(const struct worker_heartbeat *hb)
 {
-    const struct worker_heartbeat_request *request = hb->request;
-    return request->had_offsets_here ||
-           departed_has_process(hb->c, request->group_id, request->process);
+    return hb->request->had_offsets_here || departed_has_process(hb->c, hb->request);
 }
 
 /* Only a new leader can be that of a new cluster, so no other needs to remember the process. */
@@ -177,8 +175,7 @@ static void remember_process(const struct worker_heartbeat *hb)
     const struct worker_heartbeat_request *request = hb->request;
     bool is_leader_new = hb->c->now_ms - hb->c->serving_ms < request->session_timeout_ms;
     if (is_leader_new && request->process.len > 0) {
-        departed_add_process(hb->c, request->group_id, request->process,
-                             request->session_timeout_ms);
+        departed_add_process(hb->c, request);
     }
 }
 
