@@ -234,6 +234,8 @@ static void drop_offset(struct work_task *task, const char *reason)
     task->worker->has_lost_offset |= task->worker->is_stopping;
 }
 
+/* Returns why the task's position was not stored, or NULL. If the heartbeat had no position to
+ * save, a rejection is that of a lower offset, and is expected. */
 static const json_t *commit_error(const struct work_task *task, const json_t *response)
 {
     if (task->sent == task->saved) {
@@ -385,8 +387,6 @@ static void add_tasks(struct worker *worker, json_t *busy, json_t *response)
     }
 }
 
-/* Returns why the task's position was not stored, or NULL. If the heartbeat had no position to
- * save, a rejection is that of a lower offset, and is expected. */
 /* These two return whether the task remains. */
 static bool update_warmup(struct work_task *task, const json_t *response)
 {

@@ -32,7 +32,7 @@ static bool ends_with_control(const struct prefix *prefix, struct span line)
     return is_valid(lines_parse_control(rest, text));
 }
 
-const char *prefix_advice(const struct prefix *prefix, struct span line)
+const char *prefix_advice(const struct prefix *prefix, struct span line, bool saves_offsets)
 {
     if (line.len == 0) {
         return NULL;
@@ -43,7 +43,7 @@ const char *prefix_advice(const struct prefix *prefix, struct span line)
     }
 
     struct control_line bare = lines_parse_control(line, SPAN_EMPTY);
-    if (is_valid(bare) && bare.word == CONTROL_OFFSET) {
+    if (saves_offsets && is_valid(bare) && bare.word == CONTROL_OFFSET) {
         return "a line 'offset N' is only output; to save an offset, print '$ROSTER_CONTROL offset "
                "N', and pass that variable through sudo, ssh -tt or docker run";
     }

@@ -15,6 +15,6 @@ struct prefix {
 void prefix_renew(struct prefix *prefix);
 
 /* Returns advice if a line of output seems to be meant as a control line, and otherwise NULL. */
-const char *prefix_advice(const struct prefix *prefix, struct span line);
+const char *prefix_advice(const struct prefix *prefix, struct span line, bool saves_offsets);
 
 #endif

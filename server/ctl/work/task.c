@@ -244,11 +244,11 @@ static bool store_control(struct work_task *task, struct span line, struct contr
 static void hint_at_prefix(const struct work_task *task, struct span line)
 {
     struct worker *worker = task->worker;
-    bool saves_offsets = worker->options.schedule == NULL; /* a cron job does not */
-    if (worker->has_hinted_prefix || !saves_offsets) {
+    if (worker->has_hinted_prefix) {
         return;
     }
-    const char *advice = prefix_advice(&task->prefix, line);
+    bool saves_offsets = worker->options.schedule == NULL; /* a cron job does not */
+    const char *advice = prefix_advice(&task->prefix, line, saves_offsets);
     if (advice != NULL) {
         worker->has_hinted_prefix = true;
         worker->has_checked_offsets = true; /* no_offset would suggest another cause */
