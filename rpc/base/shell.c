@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "rpc/base/utf8.h"
+
 void shell_put(struct buf *line, const char *text)
 {
     buf_append(line, text, strlen(text));
@@ -27,16 +29,6 @@ static bool needs_quotes(struct span word)
     return word.len == 0;
 }
 
-static bool is_printable(struct span word)
-{
-    for (size_t i = 0; i < word.len; i++) {
-        if (word.data[i] < ' ' || word.data[i] > '~') {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* Single quotes have no escapes, so they are closed and reopened around an apostrophe. A backslash
  * is treated alike, because fish would let it escape the closing quote. */
 static void put_literally(struct buf *line, struct span word)
@@ -52,15 +44,31 @@ static void put_literally(struct buf *line, struct span word)
     }
 }
 
+/* Whether [character] stands for itself in a format of printf and in $'...'. A dash does not at the
+ * beginning, where printf would take it for an option. */
+static bool is_plain(struct span character, bool is_first)
+{
+    if (character.len > 1) {
+        return utf8_is_printable(character);
+    }
+    if (character.data[0] == '-') {
+        return !is_first;
+    }
+    return character.data[0] == ' ' || !needs_quotes(character);
+}
+
 static void put_with_octal_escapes(struct buf *line, struct span word)
 {
-    for (size_t i = 0; i < word.len; i++) {
-        if (is_alphanumeric(word.data[i])) {
-            buf_put_u8(line, word.data[i]);
+    for (size_t at = 0; at < word.len;) {
+        size_t len = utf8_sequence_len(word.data + at, word.len - at);
+        if (len > 0 && is_plain(span_of(word.data + at, len), at == 0)) {
+            buf_append(line, word.data + at, len);
+            at += len;
         } else {
             char escape[sizeof "\\377"];
-            snprintf(escape, sizeof escape, "\\%03o", word.data[i]);
+            snprintf(escape, sizeof escape, "\\%03o", word.data[at]);
             shell_put(line, escape);
+            at++;
         }
     }
 }
@@ -69,12 +77,18 @@ static void put_quoted(struct buf *line, struct span word)
 {
     if (!needs_quotes(word)) {
         buf_append(line, word.data, word.len);
-    } else if (is_printable(word)) {
+    } else if (utf8_is_printable(word)) {
         shell_put(line, "'");
         put_literally(line, word);
         shell_put(line, "'");
+    } else if (word.data[word.len - 1] != '\n') {
+        shell_put(line, "\"$(printf '");
+        put_with_octal_escapes(line, word);
+        shell_put(line, "')\"");
     } else {
-        shell_put(line, "$'"); /* these quotes interpret escapes */
+        /* $(...) would drop the final newline, and so name something else. An sh from before
+         * POSIX.1-2024 lacks these quotes, but runs nothing that is in them. */
+        shell_put(line, "$'");
         put_with_octal_escapes(line, word);
         shell_put(line, "'");
     }

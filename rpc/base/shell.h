@@ -1,11 +1,11 @@
-/* Builds commands that a user pastes into a shell. */
+/* Builds commands that a user pastes into sh, bash or zsh. */
 #ifndef RPC_BASE_SHELL_H
 #define RPC_BASE_SHELL_H
 
 #include "rpc/base/buf.h"
 
 void shell_put(struct buf *line, const char *text);
-/* Appends a space and the quoted word, in printable ASCII. It may contain any byte but NUL. */
+/* Appends a space and the quoted word, in printable UTF-8. It may contain any byte but NUL. */
 void shell_put_word(struct buf *line, struct span word);
 /* Appends " --NAME=VALUE", quoted likewise. */
 void shell_put_option(struct buf *line, const char *name, const char *value);

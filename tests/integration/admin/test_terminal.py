@@ -18,7 +18,16 @@ HOSTILE = "é\x1b[2J\x9b\x7f\r\u202e\u2066\nFORGED"
 SHOWN = r"é\x1b[2J\xc2\x9b\x7f\x0d\xe2\x80\xae\xe2\x81\xa6\x0aFORGED"
 NOT_UTF8 = os.fsdecode(b"a\x9b\xff\xc0\x9b\xe2\x80")
 HARMFUL = re.compile(r"[\x00-\x09\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]|\nFORGED")
-SHELL_NAMES = ["$(touch x) `touch x`", "--execute", "-a -- b", "\\';touch x;#", HOSTILE]
+SHELL_NAMES = [
+    "$(touch x) `touch x`",
+    "--execute",
+    "-a -- b",
+    "\\';touch x;#",
+    "Crön jobs",
+    "-%s\t1\\n')\"; touch x #!",
+    "\\';touch x;#\n",
+    HOSTILE,
+]
 QUOTED_BYTES_MAX = 300  # SHELL_TEXT_BYTES_MAX
 
 
@@ -171,7 +180,7 @@ class Pasting(Case):
             for shell in filter(shutil.which, ("bash", "zsh", "sh", "fish")):
                 with self.subTest(name=ascii(name), shell=shell):
                     member.send_heartbeat()
-                    if name.isascii() or shell in ("bash", "zsh"):
+                    if not name.endswith("\n") or shell in ("bash", "zsh"):
                         self.assertIn(member.id, self.paste(error, shell))
                     else:  # without $'...' the command fails, but does no harm
                         self.paste(error, shell, status=None)

@@ -1,8 +1,11 @@
 """The page names shards and members as rosterctl does, and finds them by those names."""
 
+import subprocess
+
 import pytest
 
 from tests.harness import groups, http_api, worker_api
+from tests.harness.programs import ROSTERCTL
 from tests.integration.web import page
 
 pytestmark = pytest.mark.slow
@@ -46,3 +49,20 @@ class Names(page.Case):
         for text, found in ("émile", "Émile"), ("οδος", "ΟΔΟΣ"):
             self.tab.enter("search", text)
             self.shows("td a.name", found)
+
+    def test_a_command_is_readable_and_works_in_sh(self):
+        self.begin(settings={"health.threshold.ms": 1200}, shards=1)
+        for group, spelling in (
+            ("Crön jobs", "'Crön jobs'"),
+            ("Crön\x1b[2J\u202e", "\"$(printf 'Crön\\033\\1332J\\342\\200\\256')\""),
+        ):
+            key = http_api.quote(group)
+            self.settle([worker_api.Member(self.cluster, group)], [1])
+            self.api("POST", f"groups/{key}/pause", {"all": True})
+            self.open(f"view=group&group={http_api.quote(key)}")
+            self.sees(".command", spelling)
+            [command] = [text for text in self.tab.texts(".command") if " resume " in text]
+            node = f"127.0.0.1:{self.cluster.admin_ports[1]}"
+            script = f'rosterctl() {{ "$0" -b {node} "$@"; }}; {command}'
+            subprocess.run(["sh", "-c", script, ROSTERCTL], check=True)
+            self.assertEqual(self.api("GET", f"groups/{key}/policy").json["pauses"], [])

@@ -220,7 +220,7 @@ class Consumers(Case):
             member = consumers.Member(self.cluster, name, "m", ["jobs"])
             self.addCleanup(member.close)
             found = self.until("paused", group=name, step=member.send_heartbeat)
-            self.assertRegex(found["command"], r"\A[ -~]+\Z")
+            self.assertTrue(found["command"].isprintable(), found)
             self.assertNotIn("seek", found["advice"] + str(found["alternatives"]))
             self.cure(found)
             self.until(group=name, step=member.send_heartbeat)
