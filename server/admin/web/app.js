@@ -43,7 +43,7 @@ const currentView = () => (views.has(route().view) ? route().view : 'groups');
 
 // What the link is about, without its filters and pages.
 function placeOf(link) {
-  return JSON.stringify([link.view, link.group, link.shard, link.member, link.topic]);
+  return JSON.stringify([link.view, link.group, link.shard, link.member, link.id, link.topic]);
 }
 
 function showTabs(view) {

@@ -315,8 +315,10 @@ export function who(name) {
   return h(`bdi.who.${colourOf(name)}`, { title: name }, labelOf(name));
 }
 
-export const memberLink = (name, member = name) =>
-  h('a.member', { href: groupLink('member', { member }) }, who(name));
+// The name outlasts a restart. The [id] is for members that share a name, or have lost it.
+export const memberHref = (name, id) =>
+  groupLink('member', { member: name, id: id !== name && id });
+export const memberLink = (name, id) => h('a.member', { href: memberHref(name, id) }, who(name));
 
 export const clientOf = (member) => [member.client_id, member.host].filter(Boolean).join(' at ');
 

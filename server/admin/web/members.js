@@ -1,6 +1,6 @@
 // The table of a group's members, and the view of one member.
 import { drainButton, undrainButton } from './actions.js';
-import { currentGroup, groupPath, list, read, route } from './api.js';
+import { currentGroup, groupPath, list, route } from './api.js';
 import {
   after,
   badge,
@@ -30,6 +30,7 @@ import { sparklines } from './sparkline.js';
 import { topicLink } from './topics.js';
 
 const ROWS = 8;
+const NAMESAKES_MAX = 100; // workers without a name go by their process, which they can share
 const STATES = { revoking: 'Revoking', waiting: 'Awaits shards', fenced: 'Removed', away: 'Away' };
 const ROLES = { spare: 'Spare', draining: 'Draining', drained: 'Drained' };
 const PROTOCOLS = {
@@ -139,10 +140,18 @@ function showProperties(member) {
   });
 }
 
-export async function member(cluster, { member: name = '', search: filter }) {
+// Returns {group, found}. The member that has the name now comes before the one that had it.
+async function findMember(path, name, id) {
+  let { group, members } = await list(path, 'members', NAMESAKES_MAX, { member: name });
+  if (members.length === 0 && id) {
+    ({ group, members } = await list(path, 'members', 1, { member: id }));
+  }
+  return { group, found: members.find((member) => member.member_id === id) ?? members[0] };
+}
+
+export async function member(cluster, { member: name = '', id, search: filter }) {
   const path = groupPath();
-  const { group, members } = await read(path, { member: name, limit: 1 });
-  const found = members[0];
+  const { group, found } = await findMember(path, name, id);
   // Without a name, the node has listed the group's first member.
   if (!name || !found) {
     const message = `This group has no member "${name}". It may have left.`;

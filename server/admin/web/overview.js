@@ -9,6 +9,7 @@ import {
   findingClass,
   findingName,
   labelOf,
+  memberHref,
   number,
   roundUp,
 } from './components.js';
@@ -115,7 +116,7 @@ function showCell(cell, block, colouring) {
 function showBlock(block, colouring, meanCells) {
   const size = withLag(count(block.shard_count, 'shard'), block);
   const summary = block.finding ? `${findingName(block.finding)} · ${size}` : size;
-  const href = block.member_id && groupLink('member', { member: block.member_id });
+  const href = block.member_id && memberHref(block.display_name, block.member_id);
   const name = h('a', { href }, h('bdi', block.label));
   const cells = block.cells.map((cell) => showCell(cell, block, colouring));
   const isBroad = cells.length >= meanCells + BROAD_CELLS;
