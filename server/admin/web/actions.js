@@ -1,4 +1,4 @@
-// The buttons that pause and drain. [group] is from currentGroup().
+// The buttons that pause, drain and remove. [group] is from currentGroup().
 import { post, read } from './api.js';
 import { button, count, labelOf, moment, nameOf } from './components.js';
 import { confirm, field, forceBox } from './dialog.js';
@@ -113,5 +113,21 @@ export function undrainButton(group, member) {
     title: `Undrain ${labelOf(nameOf(member))} in ${group.name}?`,
     text: 'It gets shards again.',
     run: () => post(`${group.path}/undrain`, { member: member.member_id }),
+  }));
+}
+
+// It sends the id, because a live successor may take the name while the dialog is open.
+export function removeButton(group, member) {
+  return actionButton('Remove', () => ({
+    title: `Remove ${labelOf(nameOf(member))} from ${group.name} by force?`,
+    text: [
+      'This frees its shards at once. Do it only if you know that its process has ended. ',
+      h(
+        'b',
+        "If the member still runs, it works beside its shards' new owners until its lease ends, " +
+          'and only fenced writes are safe.',
+      ),
+    ],
+    run: () => post(`${group.path}/remove-member`, { member: member.member_id, force: true }),
   }));
 }

@@ -1,5 +1,5 @@
 // The table of a group's members, and the view of one member.
-import { drainButton, undrainButton } from './actions.js';
+import { drainButton, removeButton, undrainButton } from './actions.js';
 import { currentGroup, groupPath, list, route } from './api.js';
 import {
   after,
@@ -113,6 +113,12 @@ function drainAction(group, member, permissions) {
   return permissions.may_drain && drainButton(group, member);
 }
 
+function showActions(group, member, permissions) {
+  // A forced removal needs ALTER, and all that a drain of this member needs.
+  const mayRemove = permissions.may_change && permissions.may_drain;
+  return [drainAction(group, member, permissions), mayRemove && removeButton(group, member)];
+}
+
 function showStats(path, name, page, filter) {
   const shardsLabel = filter ? 'Matching shards' : 'Shards';
   const entries = { [shardsLabel]: number(total(page.status_counts)) };
@@ -162,7 +168,7 @@ export async function member(cluster, { member: name = '', id, search: filter })
   giveLabels([found]);
   return [
     groupCrumbs(group),
-    heading(labelOf(nameOf(found)), badges(found), drainAction(currentGroup(group), found, page)),
+    heading(labelOf(nameOf(found)), badges(found), showActions(currentGroup(group), found, page)),
     h('p.lead', PROTOCOLS[found.protocol]),
     showStats(path, name, page, filter),
     h('div.columns', showShards(page, cluster.nowMs), h('section', showProperties(found))),

@@ -21,6 +21,7 @@ const PHRASES = [
   [/ Name only shards that are not retired, .*/, ''],
   ['rosterctl gateway status shows', 'the view "Kafka" shows'],
   [/rosterctl group members -o wide lists .*/, 'It may have left.'],
+  [/^(No member has this id|Group or member not found).*/, 'This member has left already.'],
   [/ rosterctl \w+ list or GET .*/, ''],
 ];
 

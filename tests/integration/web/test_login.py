@@ -103,7 +103,7 @@ class Sessions(https_api.Case):
         self.assertEqual(self.failed_logins(), 0)
         self.log_in("bob")
 
-    def test_only_a_user_who_may_drain_a_member_gets_the_button(self):
+    def test_only_a_user_who_may_drain_or_remove_a_member_gets_the_button(self):
         self.as_root("PUT", "/v1/topics/t/shards/a", {})
         for user in "ann", "bob":
             self.grant((user, "read", "group", "g"), (user, "read", "topic", "t"))
@@ -116,6 +116,12 @@ class Sessions(https_api.Case):
         for name, buttons in ("bobs", ["Drain"]), ("anns", []):
             self.visit(f"#view=member&group=g&member={name}", "h1", name)
             self.assertEqual(self.tab.texts("main button"), buttons)
+        self.grant(("bob", "alter", "group", "g"))
+        for name, buttons in ("bobs", ["Drain", "Remove"]), ("anns", []):
+            self.visit(f"#view=member&group=g&member={name}", "h1", name)
+            self.assertEqual(self.tab.texts("main button"), buttons)
         self.grant(("bob", "delete", "group", "g"))
         self.tab.confirm("Drain")
         self.tab.until(lambda: "Drain" in "".join(self.tab.texts(".page .badge")))
+        self.tab.confirm("Remove")
+        self.tab.until(lambda: self.tab.texts("h1") == ["Not available"])

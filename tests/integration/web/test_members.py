@@ -36,3 +36,31 @@ class Members(page.Case):
             self.open("view=group&group=g")
             self.tab.click(f".members tr:nth-child({row}) a.member")
             self.sees(".properties", worker.id)
+
+    def test_a_dead_member_is_removed_by_force(self):
+        dead, live = self.join(name="dead"), self.join(name="live")
+        self.settle([dead, live], [1, 1])
+        self.open("view=group&group=g")
+        self.tab.click(".members a.member")
+        self.shows("h1", "dead")
+        # This takes its name, but leaves it its shard until its session ends.
+        self.api("POST", "groups/g/remove-member", {"member": "dead"})
+        self.sees(".page .badge", "Removed")
+        self.tab.click("main [name=Remove]")
+        self.sees("dialog", "only fenced writes are safe")
+        self.picture("remove")
+        self.tab.check_accessibility()
+        self.tab.click("dialog .primary")
+        self.shows("h1, dialog", "Not available")
+        self.settle([live], [2])
+
+    def test_a_removal_spares_a_successor_with_the_same_name(self):
+        old = self.join(name="one")
+        self.open("view=member&group=g&member=one")
+        self.tab.click("main [name=Remove]")
+        old.leave()
+        new = self.join(name="one")
+        self.sees(".properties", new.id)
+        self.tab.click("dialog .primary")
+        self.sees("dialog .error", "This member has left already.")
+        self.settle([new], [2])
