@@ -412,20 +412,22 @@ void group_seek_respond(struct exchange *exchange, const void *response)
     /* It is a conflict if the seek has ended, and its outcome is not the one that was requested. */
     bool sets_offsets = request->offsets_count > 0 && !request->validate_only;
     bool has_failed = seek->status == SEEK_CANCELLED || seek->status == SEEK_EXPIRED;
+    const char *effect = request->remove_owner
+                             ? "No offset was changed, but the shards' owners were removed."
+                             : "Nothing was changed.";
     if (sets_offsets && has_failed) {
         respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
-                      "The seek has expired or was cancelled. Nothing was changed.");
+                      "The seek has expired or was cancelled. %s", effect);
         return;
     }
     if (sets_offsets && seek->status == SEEK_REJECTED) {
-        respond_error(
-            exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
-            "An owner has saved a cursor, which the seek would erase. Nothing was changed.");
+        respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
+                      "An owner has saved a cursor, which the seek would erase. %s", effect);
         return;
     }
     if (sets_offsets && seek->status == SEEK_OUTDATED) {
         respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED,
-                      "A shard's position has changed meanwhile. Nothing was changed.");
+                      "A shard's position has changed meanwhile. %s", effect);
         return;
     }
     if (request->cancels && seek->status == SEEK_DONE) {

@@ -43,6 +43,8 @@ const RETRY_MS = 1000;
 const ATTEMPTS = 3;
 const ID_WORDS = 4;
 const REPLACED = 'Another seek has replaced or followed this one. Check the offset.';
+const REMOVED_OWNER =
+  'It keeps its shards until it stops or its session ends. If it is dead, press Remove on its page.';
 
 /** @param {number} ms */
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -104,7 +106,7 @@ async function begin(seek, body, progress) {
     if (code === 'DUPLICATE_RESOURCE') {
       return call(`v1/${seek.group.path}/seek`);
     }
-    // The seek has not begun, or has ended without a change.
+    // The seek has not begun, or has ended without setting the position.
     if (code === 'OPERATION_NOT_ATTEMPTED') {
       seek.id = newId();
     }
@@ -112,10 +114,16 @@ async function begin(seek, body, progress) {
   }
 }
 
-/** @param {State} state */
-function waitingMessage(state) {
+/**
+ * @param {State} state
+ * @param {boolean} hasRemovedOwner
+ */
+function waitingMessage(state, hasRemovedOwner) {
   const owner = labelOf(state.offsets[0]?.owner) ?? 'the group';
   const deadline = new Date(state.expires_at).toLocaleTimeString();
+  if (hasRemovedOwner) {
+    return `The owner was removed. ${REMOVED_OWNER} Waiting until ${deadline} at the latest…`;
+  }
   return `Waiting for ${owner} to release the shard, until ${deadline} at the latest…`;
 }
 
@@ -149,9 +157,10 @@ async function poll(seek, cancels) {
  * Returns the state at the end, and the last owner that the seek has waited for.
  * @param {Seek} seek
  * @param {State} begun
+ * @param {boolean} hasRemovedOwner
  * @param {Progress} progress
  */
-async function awaitEnd(seek, begun, progress) {
+async function awaitEnd(seek, begun, hasRemovedOwner, progress) {
   let cancels = false;
   progress.offer(`Cancel the ${seek.noun}`, () => {
     cancels = true;
@@ -161,7 +170,8 @@ async function awaitEnd(seek, begun, progress) {
   let owner; // kept, because a seek that has ended names no owner
   while (state.status === 'waiting' && state.id === seek.id) {
     owner = labelOf(state.offsets[0]?.owner);
-    progress.report(isCurrent ? waitingMessage(state) : 'The state of the seek is not known yet…');
+    const waiting = waitingMessage(state, hasRemovedOwner);
+    progress.report(isCurrent ? waiting : 'The state of the seek is not known yet…');
     const polled = await poll(seek, cancels);
     isCurrent = polled !== null;
     state = polled ?? state;
@@ -172,32 +182,38 @@ async function awaitEnd(seek, begun, progress) {
 /**
  * @param {State} state of a seek that has ended, but is not done
  * @param {string | undefined} owner
+ * @param {boolean} hasRemovedOwner
  */
-function failureOf({ status }, owner) {
+function failureOf({ status }, owner, hasRemovedOwner) {
+  const effect = hasRemovedOwner
+    ? `The position was not changed, but the owner was removed. ${REMOVED_OWNER}`
+    : 'Nothing was changed.';
   if (status === 'rejected') {
     return (
-      'The owner has saved a cursor, which this would erase. Nothing was changed. ' +
-      `To erase it, tick "${BOXES.discard}".`
+      'The owner has saved a cursor, which this would erase. ' +
+      `${effect} To erase the cursor, tick "${BOXES.discard}".`
     );
   }
-  if (status === 'expired' && owner) {
+  if (status === 'expired' && owner && !hasRemovedOwner) {
     return (
-      `The seek is expired, because ${owner} has not released the shard. Nothing was changed. ` +
+      `The seek is expired, because ${owner} has not released the shard. ${effect} ` +
       `If its work hangs, tick "${BOXES.remove}".`
     );
   }
-  return `The seek is ${status}. Nothing was changed.`;
+  return `The seek is ${status}. ${effect}`;
 }
 
 /**
  * @param {Seek} seek
  * @param {Position} position
- * @param {object} options
+ * @param {{remove_owner: boolean} & Record<string, boolean>} options
  * @param {Progress} progress
  */
 async function run(seek, position, options, progress) {
   const begun = await begin(seek, bodyOf(seek, position, options), progress);
-  const { state, owner } = await awaitEnd(seek, begun, progress);
+  // The node removes the owner when the seek begins, and no end of the seek takes that back.
+  const hasRemovedOwner = options.remove_owner && Boolean(begun.offsets[0]?.owner);
+  const { state, owner } = await awaitEnd(seek, begun, hasRemovedOwner, progress);
   const isReplaced = state.id !== seek.id;
   seek.id = newId();
   resetSparklines();
@@ -206,7 +222,7 @@ async function run(seek, position, options, progress) {
     throw new Error(REPLACED);
   }
   if (state.status !== 'done') {
-    throw new Error(failureOf(state, owner));
+    throw new Error(failureOf(state, owner, hasRemovedOwner));
   }
   if (state.offsets.length === 0) {
     throw new Error('The shard was deleted.');

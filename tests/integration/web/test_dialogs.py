@@ -84,6 +84,29 @@ class Seeks(Case):
         self.send_heartbeats_until(worker, "dialog h2", "was set to 1,700")
         self.assertEqual(self.row()["committed"], 1700)
 
+    def begin_to_remove_the_owner(self):
+        self.settle([worker_api.Member(self.cluster, name="one")], [2])
+        self.open(SHARD)
+        self.tab.click("main [name=Seek]")
+        self.tab.click("input[name=remove]")
+
+    def test_a_cancelled_seek_says_that_it_has_removed_the_owner(self):
+        self.begin_to_remove_the_owner()
+        self.submit(committed="5")
+        self.tab.click("dialog [name='Cancel the seek']")
+        self.sees("dialog .error", "is cancelled. The position was not changed, but the owner was")
+        self.picture("seek-cancelled")
+
+    def test_so_does_one_whose_response_was_lost(self):
+        self.begin_to_remove_the_owner()
+        self.lose_responses(1000)
+        self.submit(committed="5")
+        self.sees("dialog .error", "The change may have been made.")
+        self.api("DELETE", "groups/g/seek")
+        self.lose_responses(0)
+        self.submit()
+        self.sees("dialog .error", "No offset was changed, but the shards' owners were removed.")
+
     def test_a_lost_response_loses_no_undo(self):
         self.set_offset(1700)
         self.open(SHARD)
