@@ -77,6 +77,9 @@ static const struct web_file files[] = {
     {"seek_form.js", script, (const char8_t[]){
 #embed "web/seek_form.js" suffix(, 0)
     }},
+    {"seek_time.js", script, (const char8_t[]){
+#embed "web/seek_time.js" suffix(, 0)
+    }},
     {"shard.js", script, (const char8_t[]){
 #embed "web/shard.js" suffix(, 0)
     }},

@@ -276,23 +276,36 @@ function describePrevious(result) {
   return `It had no offset before. Undo takes it back to its start, ${number(undo.offset)}.`;
 }
 
+/** @param {Result} result */
+function hasMoved(result) {
+  const isSameCursor =
+    result.cursor === result.previous_cursor &&
+    result.start_timestamp_ms === result.previous_start_timestamp_ms;
+  const isReopened = result.previous_finished === true;
+  return result.offset !== result.previous || !isSameCursor || isReopened;
+}
+
 /**
  * @param {Seek} seek
  * @param {Result} result
  */
 function showResult({ group, shard }, result) {
+  const cursor = cursorOf(result);
   const text = [
     describePrevious(result),
+    cursor !== undefined &&
+      ` A worker that uses only offsets ignores this, and goes on at ${number(result.offset)}.`,
     result.exceeded_end !== undefined &&
       ` The new offset is beyond the reported end, ${number(result.exceeded_end)}.` +
         ' Unless that end is stale, the group skips future work.',
     result.stays_paused && ' The shard stays paused.',
   ];
-  const position = abbreviateCursor(cursorOf(result)) ?? number(result.offset);
+  const position = abbreviateCursor(cursor) ?? number(result.offset);
+  const outcome = hasMoved(result) ? `was set to ${position}` : `was at ${position} already`;
   const previous = undoOf(result);
   const undo = { noun: 'undo', group, shard, id: newId() };
   confirm({
-    title: `${shard} in ${group.name} was set to ${position}`,
+    title: `${shard} in ${group.name} ${outcome}`,
     text,
     fields: optionBoxes(),
     isResult: true,
@@ -316,7 +329,10 @@ export function seekButton(group, shard) {
         'A later position skips work, and an earlier one repeats it.',
       fields: seekFields(shard),
       verb: 'Seek',
-      run: (values, progress) => run(seek, positionOf(shard, values), optionsOf(values), progress),
+      async run(values, progress) {
+        const position = await positionOf(group.path, shard, values);
+        await run(seek, position, optionsOf(values), progress);
+      },
     });
   });
 }

@@ -2,11 +2,14 @@
 // The fields of the seek dialog, and the position that their values stand for.
 import { abbreviateCursor, cursorOf, labelOf, number } from './components.js';
 import { box, field, forceBox } from './dialog.js';
+import { positionAt } from './seek_time.js';
 
 /**
  * A row of GET /v1/groups/{group}/shards.
  * @typedef {object} Shard
  * @property {string} shard
+ * @property {string} topic
+ * @property {number} partition
  * @property {number | bigint | null} committed
  * @property {number | bigint | null} end
  * @property {string | undefined} cursor
@@ -47,30 +50,35 @@ function parseTime(text) {
     throw new Error('That date or time does not exist.');
   }
   if (timeMs < 0) {
-    throw new Error('The start time is before 1970.');
+    throw new Error('The time is before 1970.');
   }
   if (timeMs > Date.now()) {
-    throw new Error('The start time is in the future.');
+    throw new Error('The time is in the future.');
   }
   return timeMs;
 }
 
 /**
+ * @param {string} groupPath
  * @param {Shard} shard
  * @param {Record<string, string>} values
- * @returns {Position}
+ * @returns {Promise<Position>}
  */
-export function positionOf(shard, { committed, cursor, time }) {
+export async function positionOf(groupPath, shard, { committed, cursor, time, start = '' }) {
   const offsetText = committed.trim();
   const timeText = time.trim();
-  if ([offsetText, cursor, timeText].filter(Boolean).length !== 1) {
-    throw new Error('Enter exactly one of an offset, a cursor and a start time.');
+  const startText = start.trim();
+  if ([offsetText, cursor, timeText, startText].filter(Boolean).length !== 1) {
+    throw new Error('Fill in exactly one of the fields.');
   }
   if (offsetText) {
     return { offset: parseOffset(offsetText) };
   }
   if (timeText) {
-    return { start_timestamp_ms: parseTime(timeText) };
+    return positionAt(groupPath, shard, parseTime(timeText));
+  }
+  if (startText) {
+    return { start_timestamp_ms: parseTime(startText) };
   }
   if (cursor !== shard.cursor && cursor === abbreviateCursor(shard.cursor)) {
     throw new Error("That cursor is abbreviated. The shard's page shows all of it.");
@@ -108,10 +116,13 @@ export function optionBoxes(shard) {
 
 /** @param {Shard} shard */
 export function seekFields(shard) {
+  // A worker that uses only offsets would ignore a start time.
+  const hasCursor = cursorOf(shard) !== undefined;
   return [
     field('New offset', 'committed', { inputmode: 'numeric', placeholder: shard.committed }),
+    field('Or where it was at a time', 'time', { placeholder: TIME_EXAMPLE }),
     field("Or a worker's cursor", 'cursor', { placeholder: shard.cursor ?? '' }),
-    field('Or a start time for the worker', 'time', { placeholder: TIME_EXAMPLE }),
+    hasCursor && field('Or a start time for the worker', 'start', { placeholder: TIME_EXAMPLE }),
     optionBoxes(shard),
   ];
 }

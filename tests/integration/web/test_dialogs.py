@@ -1,6 +1,7 @@
 """A dialog changes what it says, and tells what has happened."""
 
 import threading
+import time
 
 import pytest
 
@@ -152,10 +153,48 @@ class Seeks(Case):
         self.sees("dialog h2", "was set to 1,700")
         self.tab.click("dialog[open] [name=Close]")
 
-        for time in "2020-02-29 02:00+02:00", "2020-02-29T00:00:00.000Z":
-            self.press("Seek", time=time)
-            self.sees("dialog h2", "was set to 2020-02-29T00:00:00.000Z")
+        self.press("Seek", cursor="page 5")
+        self.sees("dialog", "A worker that uses only offsets ignores this, and goes on at 1,700.")
+        self.tab.click("dialog[open] [name=Close]")
+        self.sees("main pre", "page 5")
+        for text, outcome in (
+            ("2020-02-29 02:00+02:00", "was set to 2020-02-29T00:00:00.000Z"),
+            ("2020-02-29T00:00:00.000Z", "was at 2020-02-29T00:00:00.000Z already"),
+        ):
+            self.press("Seek", start=text)
+            self.sees("dialog h2", outcome)
             self.tab.click("dialog[open] [name=Close]")
+
+    def test_a_time_takes_a_worker_back_to_its_offset_of_then(self):
+        self.set_offset(10)
+        # The node remembers an offset only if it was current when a minute began.
+        minute = (int(time.time()) // 60 + 1) * 60
+        then = time.strftime("%Y-%m-%dT%H:%MZ", time.gmtime(minute))
+        self.open(SHARD)
+        self.press("Seek", time="2020-01-01T00:00Z")
+        self.sees("dialog .error", "had no offset at that time")
+        self.assertEqual(self.tab.texts("input[name=start]"), [])
+        self.picture("seek-time")
+        self.wait(lambda: time.time() > minute + 0.1, 61, "the minute does not end")
+        self.submit(time=then)
+        self.sees("dialog h2", "was at 10 already")
+        self.tab.click("dialog[open] [name=Close]")
+
+        self.set_offset(50)
+        worker = worker_api.Member(self.cluster)
+        self.settle([worker], [2])
+        self.press("Seek", time=then)
+        self.send_heartbeats_until(worker, "dialog h2", "was set to 10")
+        self.settle([worker], [2])
+        self.assertEqual(worker.shards["jobs/0"]["offset"], 10)
+
+    def test_a_time_in_a_stream_is_handed_to_the_worker(self):
+        self.api("POST", "topics/t/shards", {"create": ["plain"]})
+        self.api("POST", "topics/t/shards", {"create": [{"name": "east", "parents": []}]})
+        self.set_offset(3)
+        self.open("view=shard&group=g&shard=t/east")
+        self.press("Seek", time="2020-01-01T00:00Z")
+        self.sees("dialog h2", "t/east in g was set to 2020-01-01")
 
     def test_errors_name_the_boxes_of_the_dialog(self):
         self.set_offset(3)
@@ -179,13 +218,13 @@ class Seeks(Case):
         self.submit()
         self.sees("dialog", 'The cursor was "page 5".')
 
-    def test_a_start_time_for_a_kafka_consumer_is_rejected(self):
+    def test_a_cursor_for_a_kafka_consumer_is_rejected(self):
         member = groups.Member(self.cluster, "g", "java", session_ms=worker_api.SESSION_MS).open()
         self.addCleanup(member.close)
         groups.rebalance([member], [("jobs", 0), ("jobs", 1)])
         member.commit({("jobs", 0): 3})
         self.open(SHARD)
-        self.press("Seek", time="2020-01-01T00:00Z")
+        self.press("Seek", cursor="page 5")
         self.sees("dialog .error", "Kafka consumers, which ignore cursors and start times.")
         member.leave()
         self.submit()
@@ -193,7 +232,7 @@ class Seeks(Case):
         self.picture("seek-rejected")
         self.tab.click("input[name=force]")
         self.submit()
-        self.sees("dialog h2", "was set to 2020-01-01")
+        self.sees("dialog h2", "was set to page 5")
 
     def test_a_pause_can_be_forced_where_the_error_says_so(self):
         has_ended = threading.Event()

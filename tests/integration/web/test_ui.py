@@ -226,7 +226,7 @@ class Visit:
 
         self.tab.confirm("Seek")
         self.wait_for_text("dialog .error", "exactly one")
-        self.tab.enter("time", "2020-06-01T02:00+02:00")
+        self.tab.enter("start", "2020-06-01T02:00+02:00")
         self.tab.click("dialog[open] .primary")
         self.wait_for_text("dialog h2", "2020")
         assert row()["start_timestamp_ms"] == 1_590_969_600_000
