@@ -107,7 +107,7 @@ bool login_from_cache(struct authenticator *auth,
     if (is_outdated || login_validity(auth, &known->grant) != LOGIN_VALID) {
         return false;
     }
-    *result = (struct login_result){LOGIN_ACCEPTED, known->name, known->grant, NULL};
+    *result = (struct login_result){LOGIN_ACCEPTED, .name = known->name, .grant = known->grant};
     return true;
 }
 
@@ -179,6 +179,7 @@ static void fail_password(struct login *login, bool is_user)
         fail(login, LOGIN_REJECTED, is_user ? "wrong-password" : "unknown-user");
     } else {
         /* The password may be a new one that this node has not applied yet. */
+        login->result.is_mismatch = true;
         fail(login, LOGIN_UNDECIDED, "no-leader");
     }
 }

@@ -54,7 +54,8 @@ struct login_result {
     enum login_outcome outcome;
     struct span name; /* who the client is, or has claimed to be. It is borrowed */
     struct login_grant grant;
-    const char *why; /* unless it is accepted: a reason for the log, not for the client */
+    const char *why;  /* unless it is accepted: a reason for the log, not for the client */
+    bool is_mismatch; /* it is undecided, but the password is wrong for this node's stale state */
 };
 
 /* Looks the credentials up in the cache. On a valid hit, fills [result], whose name is valid until

@@ -152,7 +152,7 @@ static void on_client_final(struct sasl_session *session, struct span message)
         fail_for(session, LOGIN_UNDECIDED, name, "user-changed");
     } else if (why == NULL && user != NULL) {
         struct login_grant grant = login_grant_of_scram(user, hash_of(session));
-        struct login_result result = {LOGIN_ACCEPTED, name, grant, NULL};
+        struct login_result result = {LOGIN_ACCEPTED, .name = name, .grant = grant};
         sasl_response_success(session, &result, buf_span(&signature));
     } else if (!session->is_current) {
         /* The password may be a new one that this node has not applied yet. */

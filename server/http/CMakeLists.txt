@@ -18,6 +18,7 @@ add_library(http STATIC
     auth/authn.c
     auth/authz.c
     auth/csrf.c
+    auth/login_page.c
     auth/tokens.c
     conn/address_limit.c
     conn/flood_log.c

@@ -9,6 +9,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/auth/base64.h"
 #include "server/core/state/security/user.h"
+#include "server/http/auth/login_page.h"
 #include "server/http/conn/http_conn.h"
 #include "server/http/exchange.h"
 #include "server/http/forward/envelope.h"
@@ -112,6 +113,7 @@ static void challenge(struct exchange *exchange, const char *message)
 {
     respond_error(exchange, HTTP_STATUS_UNAUTHORIZED, KAFKA_SASL_AUTHENTICATION_FAILED, "%s",
                   message);
+    login_page_replace_error(exchange);
 }
 
 static void reject_unavailable(struct exchange *exchange, const char *why)
@@ -122,6 +124,20 @@ static void reject_unavailable(struct exchange *exchange, const char *why)
                   "node without data or without a majority still accepts a client certificate, or "
                   "a token from http.tokens.file.",
                   why);
+    login_page_replace_error(exchange);
+}
+
+/* After any status but 401, a browser keeps the password and never asks for another. A person can
+ * simply try again, so here a node need not be sure that the password is wrong. */
+static void reject_undecided(struct exchange *exchange, const struct login_result *login)
+{
+    if (login->is_mismatch && login_page_is_wanted(exchange)) {
+        challenge(exchange,
+                  "The user name or password is not one that this node knows. It cannot reach a "
+                  "leader, so it may lack a recent change.");
+    } else {
+        reject_unavailable(exchange, login->why);
+    }
 }
 
 static void on_result(struct exchange *exchange, const struct login_result *login)
@@ -133,7 +149,7 @@ static void on_result(struct exchange *exchange, const struct login_result *logi
         exchange->grant = login->grant;
         admit(exchange, mechanism, login);
     } else if (login->outcome == LOGIN_UNDECIDED) {
-        reject_unavailable(exchange, login->why);
+        reject_undecided(exchange, login);
     } else {
         exchange->port->counters.failed_logins++;
         exchange->claimed_user = arena_copy(&exchange->arena, login->name);

@@ -15,7 +15,7 @@ struct port;
 
 /* Sets the principal, responds with an error, or suspends the exchange until one of these happens.
  * The error is 401 for missing or invalid credentials, and 503 if the node cannot check them
- * now. */
+ * now. A browser gets it as a page (login_page.h). */
 void authn_authenticate(struct exchange *exchange);
 
 /* Whether the request has the user "logged-out" with an empty password, which counts as no

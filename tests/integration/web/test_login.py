@@ -6,6 +6,7 @@ import pytest
 
 from tests.harness import base, http_api, https_api
 from tests.integration.web.browser import PICTURES, Browser
+from tests.integration.web.prompt import Prompt
 
 pytestmark = pytest.mark.slow
 
@@ -53,6 +54,34 @@ class Login(https_api.Case):
             Object.assign(form, {{method: 'POST', action: 'https://{site}/v1/topics/t/shards'}})
             form.submit()""")
         tab.until(lambda: "Cross-site request" in tab.text())
+
+
+class Prompts(https_api.Case):
+    def setUp(self):
+        super().setUp()
+        self.tab = self.enterContext(Browser())
+        self.prompt = self.enterContext(Prompt(self.tab))
+
+    def test_a_mistyped_password_is_asked_for_again_without_a_majority(self):
+        self.begin(3)
+        for node in set(self.cluster.ids) - {self.node}:
+            self.cluster.kill(node)
+        self.wait(lambda: self.as_root("GET", "/node").json["leader_id"] is None, 20, "it leads")
+        self.prompt.answers = [("root", "mistyped"), ("root", https_api.PASSWORDS["root"])]
+        self.tab.open(f"https://127.0.0.1:{self.port()}/#view=nodes")
+        self.tab.until(lambda: self.tab.texts(".login bdi") == ["root"])
+        # A program may take a rejection for final, so it is still told to try again.
+        self.assertEqual(self.send("GET", "/", who=https_api.basic("root", "mistyped")).status, 503)
+
+    def test_cancel_shows_a_page_and_a_reload_asks_again(self):
+        self.begin()
+        self.tab.open(f"https://127.0.0.1:{self.port()}/#view=nodes")
+        self.tab.until(lambda: self.tab.texts("h1") == ["Not logged in"])
+        self.tab.check_accessibility()
+        self.tab.picture(PICTURES / "login-cancelled.png")
+        self.prompt.answers = [("root", https_api.PASSWORDS["root"])]
+        self.tab.driver.refresh()
+        self.tab.until(lambda: self.tab.texts("h1") == ["Nodes"])
 
 
 class Sessions(https_api.Case):
