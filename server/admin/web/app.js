@@ -1,6 +1,6 @@
 // Shows the view that the link names, and refreshes it every second while the page is visible.
 import { LoginError, RequestError, call, chooseSource, link, route, request } from './api.js';
-import { badge, clock, count, unavailable } from './components.js';
+import { badge, clock, count, duration, unavailable } from './components.js';
 import { cron } from './cron.js';
 import { closeQuestions } from './dialog.js';
 import { h, update } from './dom.js';
@@ -37,6 +37,7 @@ let timer;
 // What the screen shows: its [place] from placeOf(), and when the page began to read it.
 let shown = { place: null, readMs: Date.now() };
 let problem = null; // why the last round has no live data
+let hasFailed = false; // the last round has read nothing
 let isLoggedOut = false;
 
 const currentView = () => (views.has(route().view) ? route().view : 'groups');
@@ -82,18 +83,27 @@ function updateHeader(isOld) {
   update(header, brand, showTabs(currentView()), source, clusterBadge(isOld), login);
 }
 
-function showBanner(isOld) {
+function showAge() {
+  if (shown.place === null) {
+    return null;
+  }
+  // A screen reader must not announce the banner again in each second.
+  const age = h('span', { 'aria-hidden': true }, `, ${duration(Date.now() - shown.readMs)} ago`);
+  return [`This is the state at ${clock(shown.readMs)}`, age, '. '];
+}
+
+function showBanner(isOld, isFrozen) {
   if (problem) {
     const links = (cluster?.nodes ?? [])
-      .filter((node) => node.id !== cluster.node_id && node.admin)
+      .filter((node) => node.id !== cluster.node_id && node.up && node.admin)
       .map((node) => h('a.button', { href: pageOf(node) }, `Open node ${node.id}`));
-    return h('p', `${problem} The data may be stale. Retrying. `, links);
+    const state = isFrozen ? showAge() : 'The data may be stale. ';
+    return h('p', `${problem} `, state, 'Retrying. ', links);
   }
   if (!isOld) {
     return null;
   }
-  const age = shown.place === null ? '' : `This is the state at ${clock(shown.readMs)}. `;
-  return h('p.waiting', `${age}Waiting for the node.`);
+  return h('p.waiting', showAge(), 'Waiting for the node.');
 }
 
 // Says whether the data is live. If it is not, nothing on the screen may claim that all is well.
@@ -101,12 +111,18 @@ function updateStatus() {
   // performance.now() may stand still while the computer sleeps.
   const isOld = !isLoggedOut && Math.abs(Date.now() - shown.readMs) > LIVE_MS;
   const isStale = isOld || problem !== null;
+  const isFrozen = isOld || hasFailed;
   updateHeader(isOld);
-  update(banner, showBanner(isOld));
+  update(banner, showBanner(isOld, isFrozen));
   main.classList.toggle('stale', isStale);
   if (isStale) {
     for (const verdict of main.querySelectorAll('span.badge.good')) {
       verdict.replaceWith(badge('idle', 'Unknown'));
+    }
+  }
+  if (isFrozen) {
+    for (const claim of main.querySelectorAll('[data-frozen]')) {
+      claim.replaceWith(claim.dataset.frozen);
     }
   }
 }
@@ -218,6 +234,7 @@ async function refresh() {
     return;
   }
   problem = result.problem;
+  hasFailed = !result.content;
   isLoggedOut = result.needsLogin === true;
   if (isLoggedOut) {
     cluster = undefined;

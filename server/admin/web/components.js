@@ -7,6 +7,7 @@ import { h } from './dom.js';
 const SECOND_MS = 1000;
 const LONG_UNITS_MS = { days: 86400e3, h: 3600e3, min: 60e3 };
 const DECIMAL_BELOW_MS = 10e3;
+const CLOCK_BELOW_MS = 12 * 3600e3; // a time that is further from now needs its day
 const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
 const ROUND_FACTORS = [1, 1.5, 2, 3, 4, 5, 6, 8, 10];
 const LONG_LAG = 1e6; // a phone abbreviates it
@@ -42,7 +43,7 @@ export function duration(ms) {
 }
 
 // It has no fractions of a second, because the page refreshes only once in a second.
-export function ago(ms) {
+function agoText(ms) {
   if (ms < SECOND_MS) {
     return 'just now';
   }
@@ -56,10 +57,23 @@ export function clock(at, timeStyle = 'medium') {
   return new Date(at).toLocaleTimeString([], { timeStyle, hourCycle: 'h23' });
 }
 
+// A text that holds only now. app.js replaces it with [frozen] if the page gets no newer data.
+export const perishable = (text, frozen) => h('span', { 'data-frozen': frozen }, text);
+
+// [offsetMs] is how far the time is from now.
+function relativeTime(text, offsetMs) {
+  const at = Date.now() + offsetMs;
+  const isNear = Math.abs(offsetMs) < CLOCK_BELOW_MS;
+  return perishable(text, isNear ? `at ${clock(at)}` : `on ${new Date(at).toLocaleDateString()}`);
+}
+
+export const ago = (ms) => relativeTime(agoText(ms), -Number(ms));
+
 // A point in time, in the browser's time zone and relative to the node's clock.
 export function moment(at, nowMs) {
   const date = new Date(at);
-  const relative = date > nowMs ? `in ${duration(date - nowMs)}` : ago(nowMs - date);
+  const leftMs = date - nowMs;
+  const relative = leftMs > 0 ? relativeTime(`in ${duration(leftMs)}`, leftMs) : ago(-leftMs);
   return h('time', { datetime: date.toISOString(), title: date.toLocaleString() }, relative);
 }
 

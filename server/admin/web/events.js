@@ -15,7 +15,7 @@ function showEvents(title, events, show) {
 }
 
 const occurrences = (event) =>
-  h('small', `${count(event.count, 'time')} on node ${event.node_id}, last ${ago(event.age_ms)}`);
+  h('small', `${count(event.count, 'time')} on node ${event.node_id}, last `, ago(event.age_ms));
 
 function showRejection(rejection) {
   const { user, address, group, error, reason } = rejection;

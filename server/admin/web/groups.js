@@ -9,6 +9,7 @@ import {
   lagOf,
   number,
   pager,
+  perishable,
   search,
   table,
 } from './components.js';
@@ -88,7 +89,7 @@ function showSummary({ totals, nodes }) {
   const nodesUp = h(
     selector,
     { href: '#view=nodes' },
-    `${up} of ${count(nodes.length, 'node')} up`,
+    perishable(`${up} of ${count(nodes.length, 'node')} up`, 'state of the nodes unknown'),
   );
   return h('p.lead', sizes, nodesUp);
 }

@@ -2,7 +2,7 @@
 import { h } from './dom.js';
 import { showRejections, showWarnings } from './events.js';
 import { showFindings } from './health.js';
-import { badge, choice, stats, number, search, table } from './components.js';
+import { badge, choice, stats, number, perishable, search, table } from './components.js';
 
 const ROLES = {
   leader: 'Leader',
@@ -36,7 +36,7 @@ function roleOf(cluster, node) {
   return node.leading ? 'leader' : 'follower';
 }
 
-const roleBadge = (role) => badge(BADGE_CLASSES[role], ROLES[role]);
+const roleBadge = (role) => badge(BADGE_CLASSES[role], perishable(ROLES[role], 'Unknown'));
 
 function matches(cluster, node, { text = '', role }) {
   if (role && role !== roleOf(cluster, node)) {
@@ -68,8 +68,8 @@ function nodeTable(cluster, filters) {
 function showStats({ leader_id, nodes, totals, own }) {
   const up = nodes.filter((node) => node.up);
   const entries = {
-    Leader: leader_id === null ? 'None' : `Node ${leader_id}`,
-    'Nodes up': `${up.length} of ${nodes.length}`,
+    Leader: perishable(leader_id === null ? 'None' : `Node ${leader_id}`, 'Unknown'),
+    'Nodes up': perishable(`${up.length} of ${nodes.length}`, 'Unknown'),
   };
   if (totals) {
     entries[`State, of ${mebibytes(totals.state_max_bytes)}`] = mebibytes(totals.state_bytes);

@@ -73,3 +73,33 @@ class Liveness(page.Case):
         self.assertEqual(self.tab.texts(GREEN), [])
         self.tab.value("location.hash = 'view=group&group=other'")
         self.shows("h1", "Not available")
+
+    def test_a_dead_node_dates_its_data_and_offers_no_dead_node(self):
+        self.begin(3, shards=1)
+        self.node = self.cluster.wait_leader()
+        dead, live = sorted(set(self.cluster.ids) - {self.node})
+        offset = {"topic": "jobs", "partition": 0, "offset": 1}
+        self.api("POST", "groups/g/seek", {"offsets": [offset]})
+        self.cluster.kill(dead)
+        windows = []
+        for place, claim in (
+            ("view=groups", "2 of 3 nodes up"),
+            ("view=nodes", "2 of 3"),
+            ("view=shard&group=g&shard=jobs/0", " ago"),
+        ):
+            self.tab.driver.switch_to.new_window("window")
+            self.open(place)
+            self.sees(".lead, .stats", claim)
+            windows.append((self.tab.driver.current_window_handle, claim))
+
+        self.cluster.kill(self.node)
+        for window, claim in windows:
+            self.tab.driver.switch_to.window(window)
+            self.sees("#banner", "is not responding. This is the state at ")
+            self.sees("#banner", " s ago.")
+            self.assertEqual(self.tab.texts("#banner a"), [f"Open node {live}"])
+            self.assertNotIn(claim, "".join(self.tab.texts(".lead, .stats")))
+        self.picture("dead-node")
+        self.tab.check_accessibility()
+        self.cluster.restart(self.node)
+        self.sees(".stats", " ago")
