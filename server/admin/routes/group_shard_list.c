@@ -82,6 +82,7 @@ struct listing {
     struct entry **page; /* sorted */
     int32_t count;
     bool has_more;
+    bool has_hidden_topics;
 
     /* Of the shards that match all filters but the status. */
     int64_t counts[SHARD_STATUSES];
@@ -347,7 +348,12 @@ static void scan_topic(struct listing *list, int32_t index)
     } else {
         is_wanted = span_equal(query->topic, topic->name);
     }
-    if (!is_wanted || !authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
+    if (!is_wanted) {
+        return;
+    }
+    if (!authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
+        /* For a topic that the query names, this would reveal that it exists. */
+        list->has_hidden_topics = span_is_null(query->topic);
         return;
     }
 
@@ -467,6 +473,9 @@ static void write_page(const struct listing *list)
     json_writer_set_text(out, "group", exchange->parts[0]);
     json_writer_set_bool(out, "may_change", may_change);
     json_writer_set_bool(out, "may_drain", may_drain(list));
+    if (list->has_hidden_topics) {
+        json_writer_set_bool(out, "has_hidden_topics", true);
+    }
     json_writer_set_object(out, "status_counts");
     for (enum shard_status status = 0; status < SHARD_STATUSES; status++) {
         json_writer_set_number(out, shard_status_name(status), list->counts[status]);

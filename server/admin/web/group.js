@@ -21,7 +21,7 @@ import { healthBadge, showFindings, showPauses } from './health.js';
 import { historyCharts } from './lag_history.js';
 import { readMembers, showMembers } from './members.js';
 import { showOverview } from './overview.js';
-import { areCronJobs, readShards, showShards, statusText, total } from './shards.js';
+import { areCronJobs, readShards, shardsLabel, showShards, statusText, total } from './shards.js';
 import { sparklines } from './sparkline.js';
 import { timeline, timelineLimit } from './timeline.js';
 
@@ -51,14 +51,13 @@ function namesOnScreen(members, shards) {
 
 function showStats(path, { head, page, lagHistory }, { owner, search }) {
   const isFiltered = search || owner;
-  const shardsLabel = isFiltered ? 'Matching shards' : 'Shards';
   let note = `${number(page.status_counts.running)} ${statusText('running').toLowerCase()}`;
   if (isFiltered && page.totals.lag !== null) {
     note += ` · lag ${compact(page.totals.lag)}`;
   }
   const sizes = {
     Members: number(head.member_count),
-    [shardsLabel]: [number(total(page.status_counts)), h('small', note)],
+    [shardsLabel(page, isFiltered)]: [number(total(page.status_counts)), h('small', note)],
   };
 
   if (areCronJobs(page.shards)) {
@@ -112,7 +111,7 @@ export async function group(cluster, route) {
 
   // This is the order on a narrow screen, where the short table must not follow the long one.
   const sections = [
-    showMembers(head),
+    showMembers(head, shardsLabel(page)),
     showOverview(overview),
     showShards(page, nowMs, names),
     timeline(history, route, nowMs),

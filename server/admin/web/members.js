@@ -25,7 +25,7 @@ import {
   unavailable,
 } from './components.js';
 import { h } from './dom.js';
-import { areCronJobs, readShards, showShards, total } from './shards.js';
+import { areCronJobs, readShards, shardsLabel, showShards, total } from './shards.js';
 import { sparklines } from './sparkline.js';
 import { topicLink } from './topics.js';
 
@@ -83,7 +83,7 @@ export function readMembers(path) {
   return list(path, 'members', ROWS, query);
 }
 
-export function showMembers(page) {
+export function showMembers(page, shardsTitle) {
   const { members, member_count } = page;
   const filter = search('name', 'Search members…', { 'data-pager': 'members' });
   // A phone leaves out a column of zeros, which makes room for the names.
@@ -91,7 +91,7 @@ export function showMembers(page) {
     members.some((member) => member[field] > 0) ? 'number' : 'number.wide';
   const columns = {
     Member: nameCell,
-    'Shards.number': (member) => number(shardCount(member)),
+    [`${shardsTitle}.number`]: (member) => number(shardCount(member)),
     'Lag.number': (member) => (member.lag === null ? lagOf(member) : number(member.lag)),
     [`Failures.${classesOf('failure_count')}`]: (member) => number(member.failure_count),
     [`Restarts.${classesOf('restart_count')}`]: (member) => number(member.restart_count),
@@ -120,8 +120,7 @@ function showActions(group, member, permissions) {
 }
 
 function showStats(path, name, page, filter) {
-  const shardsLabel = filter ? 'Matching shards' : 'Shards';
-  const entries = { [shardsLabel]: number(total(page.status_counts)) };
+  const entries = { [shardsLabel(page, filter)]: number(total(page.status_counts)) };
   if (!areCronJobs(page.shards)) {
     Object.assign(entries, sparklines([path, name, filter], page.totals));
   }

@@ -24,7 +24,7 @@ import { sparklines } from './sparkline.js';
 import { topicLink } from './topics.js';
 
 // Returns a page with this one shard, "topic/name".
-async function readShard(path, id) {
+async function readShard(path, id, login) {
   const [topic, shard] = id.split('/');
   if (topic && shard) {
     const page = await read(`${path}/shards`, { topic, shard });
@@ -32,7 +32,9 @@ async function readShard(path, id) {
       return page;
     }
   }
-  throw new RequestError(`This group has no shard "${id}".`);
+  // The node does not tell a hidden topic from one that does not exist.
+  const other = login ? ', or you may not describe its topic' : '';
+  throw new RequestError(`This group has no shard "${id}"${other}.`);
 }
 
 function showActions(group, page, policy, nowMs) {
@@ -108,7 +110,7 @@ export async function shard(cluster, route) {
   const path = groupPath();
   const nowMs = cluster.nowMs;
   const [page, policy, { rebalances }] = await Promise.all([
-    readShard(path, route.shard ?? ''),
+    readShard(path, route.shard ?? '', cluster.login),
     read(`${path}/policy`),
     read(`${path}/history`),
   ]);

@@ -22,6 +22,8 @@ import { h } from './dom.js';
 
 const ROWS = 25;
 const MARKED_MS = 4000; // how long a shard stands out after it has moved
+const HIDDEN =
+  'This group has topics that you may not describe. Their shards are neither listed nor counted.';
 export const STATUSES = {
   failing: ['bad', 'Failing'],
   backing_off: ['bad', 'Backing off'],
@@ -63,6 +65,14 @@ export const ownerLink = ({ owner }) =>
 export const lastCommit = (shard) =>
   shard.commit_age_ms === null ? 'never' : ago(shard.commit_age_ms);
 export const total = (counts) => Object.values(counts).reduce((sum, n) => sum + n, 0);
+
+// The label of a number of shards.
+export function shardsLabel({ has_hidden_topics }, isFiltered) {
+  if (isFiltered) {
+    return 'Matching shards';
+  }
+  return has_hidden_topics ? 'Visible shards' : 'Shards';
+}
 
 // A job's schedule is in its text, so a shard without one may be a job that has not begun.
 export function areCronJobs(shards) {
@@ -171,7 +181,10 @@ function columnsFor({ shards, totals }, nowMs, showsOwner) {
   return columns;
 }
 
-function shardTable(shards, columns) {
+function shardTable({ shards, has_hidden_topics }, columns) {
+  if (shards.length === 0 && has_hidden_topics) {
+    return null; // there may be some
+  }
   const { search, owner, status, sort = 'status' } = route();
   const isFiltered = search || owner || status;
   const none = isFiltered ? 'No shard matches.' : 'No shards.';
@@ -189,7 +202,8 @@ export function showShards(page, nowMs, owners) {
     'section.shards',
     h('div.tools', h('h2', 'Shards'), filters),
     statusFilters(page.status_counts),
-    shardTable(page.shards, columnsFor(page, nowMs, showsOwner)),
+    shardTable(page, columnsFor(page, nowMs, showsOwner)),
+    page.has_hidden_topics && h('p.pager', HIDDEN),
     pager('pages', { next: page.next, total: listed }, ROWS),
   );
 }

@@ -154,3 +154,26 @@ class Sessions(https_api.Case):
         self.tab.until(lambda: "Drain" in "".join(self.tab.texts(".page .badge")))
         self.tab.confirm("Remove")
         self.tab.until(lambda: self.tab.texts("h1") == ["Not available"])
+
+    def test_the_shards_of_a_hidden_topic_are_not_said_to_be_missing(self):
+        self.as_root("PUT", "/v1/topics/secret/shards/a", {})
+        body = {"version": 0, "topics": ["secret"], "name": "one", "session_timeout_ms": 600_000}
+        path = f"/v1/groups/g/members/{uuid.uuid4()}"
+        self.as_root("PUT", path, {**body, "wait_ms": 0}, listener="workers")
+        self.grant(("bob", "describe", "group", "g"))
+        self.log_in("bob")
+        for view, title in ("member&member=one", "one"), ("group", "g"):
+            self.visit(f"#group=g&view={view}", "h1", title)
+            self.tab.until(lambda: "topics that you may not describe" in self.tab.text())
+            self.assertIn("Visible shards", self.tab.texts(".stats dt"))
+            self.assertNotRegex(self.tab.text(), "No shard|secret")
+        self.tab.screen(1280, 800)
+        self.tab.picture(PICTURES / "hidden-topic.png")
+        self.visit("#view=shard&group=g&shard=secret/a", "h1", "Not available")
+        self.assertIn("or you may not describe its topic", self.tab.text())
+        named = self.send("GET", "/v1/groups/g/shards?topic=secret", who=https_api.basic("bob"))
+        self.assertNotIn("has_hidden_topics", named.json)
+
+        self.grant(("bob", "describe", "topic", "secret"))
+        self.visit("#view=group&group=g", ".shards b", "a")
+        self.assertNotRegex(self.tab.text(), "Visible shards|may not describe")
