@@ -170,7 +170,7 @@ class Visit:
         self.sees_only("li:first-child code", *(f"bots/{bot}" for bot in lost))
         self.check_layout("group", 1060)
         self.open(f"view=shard&group=crew&shard=bots/{lost[0]}")
-        self.wait_for_text(".owners tbody tr:first-child", "worker-2 crashed")
+        self.wait_for_text(".owners tbody tr:nth-child(2)", "worker-2 crashed")
         self.check_layout("owners")
         self.tab.click(".crumbs a:last-child")
         self.tab.enter("search", "RAC")
