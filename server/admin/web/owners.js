@@ -1,10 +1,52 @@
+// @ts-check
 // The last owners of a shard. Without an owner history, the moves of the rebalances stand in.
 import { dateTime, table, who } from './components.js';
 import { h } from './dom.js';
 import { describeCause, headline } from './timeline.js';
 
+/** @typedef {import('./seek_form.js').Shard} Shard */
+
+/**
+ * @typedef {object} Move
+ * @property {string} topic
+ * @property {number} partition
+ * @property {number} count
+ * @property {string | null} name
+ * @property {string | null} from
+ * @property {string | null} to
+ */
+
+/**
+ * @typedef {object} Rebalance
+ * @property {string} began_at
+ * @property {Move[]} moves
+ * @property {number | null} move_count
+ * @property {boolean} has_more_moves
+ */
+
+/** @typedef {Move & {rebalance: Rebalance}} DatedMove */
+
+/**
+ * An item of GET /v1/groups/{group}/owner-history.
+ * @typedef {object} Owner
+ * @property {string} member
+ * @property {number | bigint | null} owner_epoch
+ * @property {string | null} began_at
+ * @property {string} cause
+ * @property {string | null} caused_by
+ * @property {string | null} ended_at
+ * @property {string} end_cause
+ * @property {string | null} end_caused_by
+ */
+
+/** @typedef {{owners: Owner[], recording: boolean, complete_since_at: string | null}} History */
+
 const RECENT_MOVES = 10;
 
+/**
+ * @param {Move} move
+ * @param {Shard} row
+ */
 function isMoveOf(move, row) {
   const isInRange = row.partition >= move.partition && row.partition < move.partition + move.count;
   if (move.topic !== row.topic || !isInRange) {
@@ -16,10 +58,14 @@ function isMoveOf(move, row) {
   }
   // The history abbreviates a long name.
   const parts = move.name.split('...');
-  return parts.length > 1 && row.shard.endsWith(parts.at(-1));
+  return parts.length > 1 && row.shard.endsWith(parts[parts.length - 1]);
 }
 
-// Returns the shard's moves, the newest first, and whether the history may have left one out.
+/**
+ * Returns the shard's moves, the newest first, and whether the history may have left one out.
+ * @param {Shard} row
+ * @param {Rebalance[]} rebalances
+ */
 function findMoves(row, rebalances) {
   const moves = [];
   let hasGaps = false;
@@ -36,8 +82,13 @@ function findMoves(row, rebalances) {
   return { moves, hasGaps };
 }
 
+/**
+ * @param {Shard} row
+ * @param {Rebalance[]} rebalances
+ */
 function showMoves(row, rebalances) {
   const { moves, hasGaps } = findMoves(row, rebalances);
+  /** @type {Record<string, (move: DatedMove) => unknown>} */
   const columns = {
     Moved: (move) => dateTime(move.rebalance.began_at),
     'Cause.wide': (move) => headline(move.rebalance),
@@ -52,10 +103,16 @@ function showMoves(row, rebalances) {
   ];
 }
 
+/**
+ * @param {string} at
+ * @param {string} cause
+ * @param {string} member
+ */
 function showChange(at, cause, member) {
   return [dateTime(at), h('small', describeCause(cause, member))];
 }
 
+/** @param {Owner} owner */
 function showBeginning({ member, began_at, cause, caused_by }) {
   if (began_at === null) {
     return h('span.faint', 'before the record');
@@ -63,11 +120,14 @@ function showBeginning({ member, began_at, cause, caused_by }) {
   return showChange(began_at, cause, caused_by ?? member);
 }
 
+/** @param {Owner} owner */
 function showEnd({ member, ended_at, end_cause, end_caused_by }) {
   return ended_at === null ? 'now' : showChange(ended_at, end_cause, end_caused_by ?? member);
 }
 
+/** @param {History} history */
 function showHistory({ owners, complete_since_at: since }) {
+  /** @type {Record<string, (owner: Owner) => unknown>} */
   const columns = {
     Owner: (owner) => who(owner.member),
     From: showBeginning,
@@ -80,6 +140,11 @@ function showHistory({ owners, complete_since_at: since }) {
   ];
 }
 
+/**
+ * @param {Shard} row
+ * @param {History} history
+ * @param {Rebalance[]} rebalances
+ */
 export function showOwners(row, history, rebalances) {
   return h(
     'section.owners',
