@@ -203,7 +203,7 @@ class Alone(http_api.SingleNodeTest):
         self.assertEqual(
             set(scraped.by("roster_group_members", "group")), {*names.values(), "%FF", "%FE"}
         )
-        self.assertEqual(scraped("roster_group_lag", group=""), float(1 << 63))
+        self.assertEqual(scraped("roster_group_lag", group=""), (1 << 63) - 1)
 
     def test_responses_limits_and_the_line_of_status(self):
         self.begin({"coordinator.max.groups": 4, "offset.metadata.max.bytes": 1})
