@@ -1767,7 +1767,9 @@ def ask_admin(e, method, path, bodies):
         ("POST", "/v1/groups/crowd/remove-member", 404),
         ("DELETE", "/v1/groups/rich/seek", 409),  # a completed seek cannot be cancelled
     )
-    is_meant |= code == 404 and (path.endswith("drain") or "/pins/" in path)
+    is_meant |= code == 404 and (
+        path.endswith("drain") or "/pins/" in path or "/owner-history/" in path
+    )
     if code >= 400 and code != 503 and not is_meant:
         raise RuntimeError(f"{method} {path}: {code} {text[:200]}")
 
@@ -1841,7 +1843,7 @@ ROUTES = (
     ("GET", "/v1/groups/{group}/overview", "rich", "", None),
     ("GET", "/v1/groups/{group}/lag-history", "crowd", "", None),
     ("GET", "/v1/groups/{group}/history", "crowd", "", None),
-    ("GET", "/v1/groups/{group}/owner-history", "crowd", "?shard=t00000/0", None),
+    ("GET", "/v1/groups/{group}/owner-history/{topic}/{name}", "crowd", "", None),
     ("GET", "/v1/groups/{group}/health", "crowd", "", None),
     ("POST", "/v1/groups/{group}/remove-member", "crowd", "", lambda e, i: {"member": "m" * 60000}),
     ("PUT", "/v1/groups/{group}/start", "rich", "", lambda e, i: {"start_from": "earliest"}),

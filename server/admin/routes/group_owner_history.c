@@ -1,4 +1,4 @@
-/* GET /v1/groups/{group}/owner-history: the last owners of one shard, the newest first. */
+/* GET /v1/groups/{group}/owner-history/{topic}/{name}: a shard's last owners, the newest first. */
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
 #include "server/admin/routes/group_summary.h"
@@ -8,7 +8,6 @@
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
-#include "server/http/reject.h"
 #include "server/http/respond.h"
 
 /* Copies, since the search yields. A change that is not recorded has the id 0. */
@@ -120,18 +119,12 @@ static void write_ownership(struct buf *out, const struct ownership *ownership)
 /* Responds with an error and returns no topic unless the client may see the shard. */
 static struct shard_id find_shard(struct exchange *exchange)
 {
-    struct span text = exchange->query.shard;
-    const uint8_t *slash = text.len == 0 ? nullptr : memchr(text.data, '/', text.len);
-    if (slash == nullptr) {
-        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                      "The parameter shard is required, and has the form TOPIC/NAME.");
-        return (struct shard_id){};
+    struct span topic = exchange->parts[1];
+    struct shard_id id = {};
+    if (authz_may_describe(exchange, ACL_TOPIC, topic)) {
+        struct span text = shard_id_join(&exchange->arena, topic, exchange->parts[2]);
+        id = shard_id_read(exchange_state(exchange), text);
     }
-    if (!authz_may_describe(exchange, ACL_TOPIC, span_of(text.data, (size_t)(slash - text.data)))) {
-        reject_with_error(exchange, KAFKA_TOPIC_AUTHORIZATION_FAILED, SPAN_NULL);
-        return (struct shard_id){};
-    }
-    struct shard_id id = shard_id_read(exchange_state(exchange), text);
     if (id.topic == nullptr) {
         respond_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "Shard not found.");
     }

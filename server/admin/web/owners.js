@@ -27,7 +27,7 @@ import { describeCause, headline } from './timeline.js';
 /** @typedef {Move & {rebalance: Rebalance}} DatedMove */
 
 /**
- * An item of GET /v1/groups/{group}/owner-history.
+ * An item of GET /v1/groups/{group}/owner-history/{topic}/{name}.
  * @typedef {object} Owner
  * @property {string} member
  * @property {number | bigint | null} owner_epoch

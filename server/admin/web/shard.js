@@ -116,7 +116,7 @@ export async function shard(cluster, route) {
   ]);
   const row = page.shards[0];
   const group = currentGroup(page.group);
-  const history = await read(`${path}/owner-history`, { shard: row.shard });
+  const history = await read(`${path}/owner-history/${row.shard}`);
 
   giveLabels([row.owner, ...rebalances.map((rebalance) => rebalance.member)]);
   return [

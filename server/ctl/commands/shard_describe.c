@@ -158,14 +158,15 @@ static void print_moves(const json_t *shard)
     }
 }
 
+/* [shard] may be empty. A shard's id needs no escaping. */
 static enum ctl_status fetch_history(struct client *client,
                                      const char *group,
                                      const char *route,
-                                     const char *value,
+                                     const char *shard,
                                      json_t **history)
 {
     char *prefix = client_path("/v1/groups/", group, route);
-    char *path = client_path(prefix, value, "");
+    char *path = client_path(prefix, "", shard);
     enum ctl_status status = client_request(client, "GET", path, NULL, history);
     free(path);
     free(prefix);
@@ -183,8 +184,8 @@ enum ctl_status shard_describe_run(struct ctl *ctl, int argc, char **argv)
         status = fetch_history(ctl->client, argv[0], "/history", "", &history);
     }
     if (status == CTL_OK) {
-        status = fetch_history(ctl->client, argv[0],
-                               "/owner-history?shard=", ctl_text(shard, "shard"), &owners);
+        status = fetch_history(ctl->client, argv[0], "/owner-history/", ctl_text(shard, "shard"),
+                               &owners);
     }
     if (status == CTL_OK) {
         json_t *names = group_members_history_index(ctl->client, argv[0], history);

@@ -214,7 +214,7 @@ FLEET_READS = [
     Case(web("/v1/groups/g0/overview"), once('"shards_per_cell"')),
     Case(web("/v1/groups/g0/lag-history"), once('"samples"')),
     Case(web("/v1/groups/g0/history"), once('"rebalances"')),
-    Case(web("/v1/groups/g0/owner-history?shard=bots/bot-{last}"), once('"owners"')),
+    Case(web("/v1/groups/g0/owner-history/bots/bot-{last}"), once('"owners"')),
     Case(web("/v1/groups/g0/policy"), once('"pauses"')),
     Case(kafka("ConsumerGroupDescribe", 1, {"group_ids": ["g0"]}), once('"group_id"')),
 ]

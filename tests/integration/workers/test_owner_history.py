@@ -19,7 +19,7 @@ class OwnerHistory(worker_api.Case):
         return http_api.get(self.cluster, self.cluster.wait_leader(), path)
 
     def history(self, shard, group="g"):
-        return self.get(f"/v1/groups/{group}/owner-history?shard={shard}").json
+        return self.get(f"/v1/groups/{group}/owner-history/{shard}").json
 
     def story(self, shard, group="g"):
         """Returns (member, cause, end cause) for each owner, the oldest first."""
@@ -142,5 +142,5 @@ class OwnerHistory(worker_api.Case):
     def test_a_request_needs_an_existing_shard(self):
         self.begin(shards=1)
         self.settle([self.worker("a")], [1])
-        for query, status in ("", 400), ("?shard=0", 400), ("?shard=jobs/1", 404):
-            self.assertEqual(self.get("/v1/groups/g/owner-history" + query).status, status)
+        for shard, status in ("jobs/0", 200), ("jobs/1", 404), ("missing/0", 404):
+            self.assertEqual(self.get(f"/v1/groups/g/owner-history/{shard}").status, status)
