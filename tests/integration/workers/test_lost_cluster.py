@@ -59,6 +59,7 @@ class LostCluster(worker_api.Case):
             worker = worker_api.Member(self.cluster, "g", process="vm:1", **session)
             worker.send_heartbeat(rejoin=is_rejoin)
             worker.leave()
+        self.cluster.create_topic("mail", 1)
         for other in {"process": "vm:2"}, {"process": "vm:1", "topics": ["mail"]}:
             worker = worker_api.Member(self.cluster, "g", rejoin=True, **other, **session)
             self.assert_rejected(worker.send(), 409, "This cluster is new")
