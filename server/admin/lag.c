@@ -7,6 +7,7 @@
 #include "server/admin/health/health.h"
 #include "server/core/state/offsets/offsets.h"
 #include "server/core/state/state.h"
+#include "server/core/state/offsets/offset_metadata.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/view/member_view.h"
@@ -38,6 +39,15 @@ static int64_t marked_ms(struct span metadata)
         }
     }
     return -1;
+}
+
+/* A worker gives the time in a field of its own, so a word in its text is none. */
+static int64_t record_time_ms(const struct offset_row *row)
+{
+    if (offset_row_kind(row) == POSITION_OFFSET) {
+        return marked_ms(offset_row_metadata(row));
+    }
+    return offset_metadata_decode(offset_row_metadata(row)).time_ms;
 }
 
 static int64_t distance(int64_t from, int64_t to)
@@ -206,7 +216,7 @@ struct lag lag_of(const struct health *health,
     if (row != NULL) {
         lag.committed = row->offset;
         lag.offsets = lag.is_reported ? reported : distance(row->offset, lag.end);
-        lag.time_ms = distance(marked_ms(offset_row_metadata(row)), time.wall_ms);
+        lag.time_ms = distance(record_time_ms(row), time.wall_ms);
         lag.commit_age_ms = distance(offset_row_commit_ms(row), time.wall_ms);
     }
 

@@ -166,6 +166,8 @@ class Cursors(Case):
         for offset, cursor in enumerate(["ts=5", "ts=5 a", "ts=- a", "ts=- "], start=1):
             self.save(offset=offset, text=cursor)
             self.assertEqual(self.positions(), [cursor, OLDEST])
+            shard = json.loads(self.ctl("shard describe g jobs/0 -o json").stdout)
+            self.assertIsNone(shard["time_lag_ms"])
         self.change("group seek g --cursor ts=6 jobs/0")
         self.load(self.export(), group="copy")
         self.assertEqual(self.positions("copy"), ["ts=6", OLDEST])
