@@ -146,10 +146,12 @@ function showHistory({ owners, complete_since_at: since }) {
  * @param {Rebalance[]} rebalances
  */
 export function showOwners(row, history, rebalances) {
+  // The rebalances may know of owners from before the record.
+  const hasOwners = history.owners.length > 0;
   return h(
     'section.owners',
     h('h2', 'Recent owners'),
-    !history.recording && showMoves(row, rebalances),
-    (history.recording || history.owners.length > 0) && showHistory(history),
+    (!history.recording || !hasOwners) && showMoves(row, rebalances),
+    hasOwners && showHistory(history),
   );
 }

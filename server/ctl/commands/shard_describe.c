@@ -199,10 +199,12 @@ enum ctl_status shard_describe_run(struct ctl *ctl, int argc, char **argv)
             ctl_print_json(shard);
         } else {
             print(shard);
-            shard_owners_print(owners);
-            if (!ctl_is_true(owners, "recording")) {
+            /* The rebalances may know of owners from before the record. */
+            bool has_owners = json_array_size(json_object_get(owners, "owners")) > 0;
+            if (!has_owners || !ctl_is_true(owners, "recording")) {
                 print_moves(shard);
             }
+            shard_owners_print(owners);
         }
         json_decref(names);
     }

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "rpc/base/ensure.h"
 #include "server/ctl/cli/table.h"
@@ -26,6 +27,9 @@ static void add_cause(struct ctl_table *table, const json_t *owner, const struct
     if (!json_is_string(trigger) || json_equal(trigger, json_object_get(owner, "member"))) {
         table_cell(table, cause);
         return;
+    }
+    if (strcmp(cause, "operator") == 0) {
+        cause = "removal"; /* the member is not the operator */
     }
     char *text;
     ensure(asprintf(&text, "%s of %s", cause, json_string_value(trigger)) > 0);
@@ -70,7 +74,7 @@ void shard_owners_print(const json_t *history)
 
     const char *since = json_string_value(json_object_get(history, "complete_since_at"));
     if (since == nullptr) {
-        terminal_print("\nNo change of owner is recorded.\n");
+        terminal_print("\nThe record of owners is still empty.\n");
     } else if (has_owners) {
         terminal_print("\nThe record begins at %s.\n", since);
     } else {

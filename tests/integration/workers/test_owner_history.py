@@ -111,6 +111,7 @@ class OwnerHistory(worker_api.Case):
             self.story(shard)[-2:], [("removed", "join", "operator"), ("other", "operator", None)]
         )
         self.assertEqual(self.rebalances()[-1], ("operator", "removed"))
+        self.assertIn("removal of removed\n", self.ctl(f"shard describe g {shard}"))
         self.assertNotIn("vm:removed", self.ctl("group history g"))
 
     def test_scaling_names_its_member(self):
