@@ -777,6 +777,7 @@ class Secured(Case):
         self.assert_closed(client, "exceeds sasl.server.max.receive.size")
 
     def test_a_broker_must_have_a_certificate_for_its_host(self):
+        self.port(1)  # the node must first have seen the brokers
         good, self.kafka.tls = self.kafka.tls, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.kafka.tls.load_cert_chain(self.own.pem)
         try:
