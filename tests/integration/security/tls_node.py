@@ -66,7 +66,10 @@ class ManualTls:
 
     def is_served(self):
         self.tls.write(API_VERSIONS)
-        return self.response()[:6] == b"\0\0\0\7\0\0"
+        try:
+            return self.response()[:6] == b"\0\0\0\7\0\0"
+        except ssl.SSLEOFError:  # closed without close_notify
+            return False
 
     def is_closed(self):
         """Waits for the end of the connection."""

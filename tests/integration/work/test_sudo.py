@@ -63,15 +63,15 @@ class Sudo(fixtures.WorkTest):
             program=self.folder / "rosterctl",
         )
         pid = int(worker.wait_trace("pid"))
-        self.addCleanup(self.kill, os.pidfd_open(pid))
+        self.addCleanup(self.kill, pid)
         self.assertEqual(pathlib.Path(f"/proc/{pid}").owner(), self.command_user)
         return worker, pid
 
-    @staticmethod
-    def kill(pidfd):
-        with contextlib.suppress(ProcessLookupError):
-            signal.pidfd_send_signal(pidfd, signal.SIGKILL)
-        os.close(pidfd)
+    def kill(self, pid):
+        """Only this test's commands have that user, so a reused id is not hit."""
+        with contextlib.suppress(ProcessLookupError, FileNotFoundError):
+            if pathlib.Path(f"/proc/{pid}").owner() == self.command_user:
+                os.kill(pid, signal.SIGKILL)
 
     def check_killed_worker(self, script, form="exec {}"):
         worker, pid = self.start(SCRIPTS[script], form)
