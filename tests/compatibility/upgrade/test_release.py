@@ -5,7 +5,7 @@ import os
 from tests.compatibility.upgrade.rolling import UpgradeTest
 from tests.harness.programs import ROSTERD
 
-OLD_LEVEL, NEW_LEVEL = 2, 3
+OLD_LEVEL, NEW_LEVEL = 3, 4
 OLD, NEW = ROSTERD, os.environ.get("ROSTERD_NEXT", f"{ROSTERD}_next")
 
 
