@@ -966,6 +966,9 @@ def rebuilt(harness):
     """The cluster is replaced by an empty one, twice. The worker starts no shard over."""
 
     def intercept(call):
+        if call.heartbeat:
+            # A new cluster would let a worker that rejoins wait for its whole long session.
+            call.content = json.dumps({**json.loads(call.content), "rejoin": False})
         response = call.forward()
         if call.heartbeat and response.status == 200:
             responses.append(response.body)
