@@ -82,5 +82,5 @@ def play(testbed):
             for side in OPPOSITE
             for ending in (cancel, time_out)
         ]
-    for future in played:
-        future.result()
+        for future in played:  # they submit to the pool too, so it must stay open
+            future.result()
