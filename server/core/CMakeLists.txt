@@ -60,8 +60,6 @@ add_library(core STATIC
     group/classic/sync_group.c
     group/consumer/batch.c
     group/consumer/consumer_runtime.c
-    group/consumer/seek_end.c
-    group/consumer/wait.c
     group/consumer/failures/failure_move.c
     group/consumer/failures/failures.c
     group/consumer/failures/strikes.c
@@ -80,12 +78,17 @@ add_library(core STATIC
     group/consumer/placement/placement.c
     group/consumer/placement/placement_assign.c
     group/consumer/placement/placement_avoid.c
+    group/consumer/placement/placement_kinds.c
     group/consumer/placement/placement_limit.c
     group/consumer/placement/placement_pause.c
     group/consumer/placement/placement_roles.c
     group/consumer/placement/placement_shards.c
+    group/consumer/placement/placement_standby.c
+    group/consumer/placement/placement_takeover.c
     group/consumer/placement/placement_warmup.c
     group/consumer/placement/plan.c
+    group/consumer/placement/standbys.c
+    group/consumer/seek_end.c
     group/consumer/subscription/assignable_shards.c
     group/consumer/subscription/child_grants.c
     group/consumer/subscription/consumer_shards.c
@@ -98,6 +101,7 @@ add_library(core STATIC
     group/consumer/subscription/topic_growth.c
     group/consumer/subscription/topic_names.c
     group/consumer/subscription/topic_starts.c
+    group/consumer/subscription/unmet_requirements.c
     group/consumer/target/balance.c
     group/consumer/target/consumer_compute.c
     group/consumer/target/group_plan.c
@@ -105,8 +109,10 @@ add_library(core STATIC
     group/consumer/target/job_assign.c
     group/consumer/target/job_compare.c
     group/consumer/target/job_loads.c
+    group/consumer/target/job_requirements.c
     group/consumer/target/loads.c
     group/consumer/target/target.c
+    group/consumer/wait.c
     group/migration/classic_joiner.c
     group/migration/downgrade.c
     group/migration/group_types.c
@@ -153,6 +159,7 @@ add_library(core STATIC
     group/worker/worker_reconcile.c
     group/worker/worker_requests.c
     group/worker/worker_response.c
+    group/worker/worker_standby.c
     offsets/commit_check.c
     offsets/commit_faults.c
     offsets/commit_records.c
@@ -172,6 +179,7 @@ add_library(core STATIC
     request/change_set.c
     request/costly_writes.c
     request/effect.c
+    request/feature_check.c
     request/group_claim.c
     request/move_log.c
     request/principal.c
@@ -185,14 +193,6 @@ add_library(core STATIC
     request/reservation.c
     request/response.c
     request/state_quota.c
-    state/group_routes.c
-    state/kafka_cluster.c
-    state/node.c
-    state/staged_records.c
-    state/state.c
-    state/state_check.c
-    state/state_size.c
-    state/usage.c
     state/apply/apply.c
     state/apply/apply_consumer.c
     state/apply/apply_consumer_current.c
@@ -223,6 +223,7 @@ add_library(core STATIC
     state/apply/revoke_grants.c
     state/apply/shard_edit.c
     state/apply/shard_link.c
+    state/apply/shard_require.c
     state/apply/shard_unlink.c
     state/apply/state_apply.c
     state/apply/state_fence.c
@@ -243,10 +244,11 @@ add_library(core STATIC
     state/group/group_cutover.c
     state/group/group_edit.c
     state/group/group_index.c
-    state/group/group_pause.c
     state/group/group_origin.c
+    state/group/group_pause.c
     state/group/group_policy.c
     state/group/group_policy_edit.c
+    state/group/group_requirements.c
     state/group/group_seek.c
     state/group/group_shards.c
     state/group/group_start.c
@@ -260,6 +262,9 @@ add_library(core STATIC
     state/group/position.c
     state/group/rebalance_history.c
     state/group/standalone_commits.c
+    state/group_routes.c
+    state/kafka_cluster.c
+    state/node.c
     state/offsets/offset_metadata.c
     state/offsets/offset_row.c
     state/offsets/offsets.c
@@ -279,20 +284,27 @@ add_library(core STATIC
     state/security/user.c
     state/snapshot/consumer_restore.c
     state/snapshot/consumer_rows.c
+    state/snapshot/requirement_rows.c
     state/snapshot/restore_group.c
     state/snapshot/snapshot_encode.c
     state/snapshot/snapshot_restore.c
     state/snapshot/state_freeze.c
     state/snapshot/state_restore.c
+    state/staged_records.c
+    state/state.c
+    state/state_check.c
+    state/state_size.c
     state/topic/declaration.c
     state/topic/lineage.c
     state/topic/lineage_edit.c
     state/topic/lineage_walk.c
     state/topic/parent_key.c
+    state/topic/requirements.c
     state/topic/shard_labels.c
     state/topic/shard_names.c
     state/topic/topic.c
     state/topic/topic_name.c
+    state/usage.c
     topics/create_partitions.c
     topics/create_topics.c
     topics/delete_topics.c
@@ -305,6 +317,7 @@ add_library(core STATIC
     topics/shard_naming.c
     topics/shard_parents.c
     topics/shard_requests.c
+    topics/shard_requirements.c
     topics/shard_returns.c
     topics/shard_scan.c
     topics/shard_seal.c

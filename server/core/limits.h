@@ -54,6 +54,10 @@ enum {
     LIMIT_SHARD_WEIGHT = 1000000,  /* INVALID_REQUEST */
     LIMIT_SHARD_REST_MS = 3600000, /* none: before a number is reused */
 
+    /* Requirements (state/topic/requirements.h). [replicated] */
+    LIMIT_LABEL_BYTES = 127, /* INVALID_REQUEST */
+    LIMIT_TOPIC_LABELS = 64, /* that the shards of one topic require: POLICY_VIOLATION */
+
     /* Requests for named shards. INVALID_REQUEST rejects more. */
     LIMIT_SHARD_NAMES = 10000,         /* created and deleted by one request */
     LIMIT_SHARD_NAMES_BYTES = 1000000, /* of these names, so that they fit into a log entry */
@@ -113,6 +117,18 @@ enum {
     /* Warm-up before a handover. */
     LIMIT_PREPARE_MS = 3600000, /* INVALID_REQUEST */
     LIMIT_PREPARE_SHARDS = 100, /* none: shards that a worker is asked to prepare at a time */
+
+    /* Labels (state/topic/label_list.h). */
+    LIMIT_LABEL_LIST_BYTES =
+        1024, /* a worker's labels, or a shard's in a request: INVALID_REQUEST */
+    LIMIT_REQUIREMENT_SETS = 1000, /* none: shards of a group with further ones get no owner */
+
+    /* Standbys (group/consumer/placement/standbys.h). */
+    LIMIT_STANDBY_SHARDS = 5000, /* none: for which one worker is the standby */
+
+    /* The settings for standbys. [replicated] */
+    LIMIT_STANDBYS = 3,                   /* of a shard: INVALID_CONFIG */
+    LIMIT_STANDBY_REFRESH_MS = 604800000, /* INVALID_CONFIG */
 
     /* Load balancing (group/consumer/target/balance.h). */
     LIMIT_CALM_ROUNDS = 2,          /* without moves after a join or a failover */

@@ -56,7 +56,8 @@ static bool has_short_response(const struct heartbeat *heartbeat)
     const struct worker_heartbeat_response *response = heartbeat->response;
     int32_t rejected = response->rejected_count + heartbeat->decoded.rejected_count;
     int32_t listed = response->shards_count + response->prepare_count + response->release_count;
-    return listed + rejected <= SHORT_RESPONSE_ITEMS;
+    int32_t standby = response->standby_shards_count + response->standby_positions_count;
+    return listed + standby + rejected <= SHORT_RESPONSE_ITEMS;
 }
 
 static void finish(struct heartbeat *heartbeat)

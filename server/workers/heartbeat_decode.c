@@ -13,7 +13,8 @@
 #define FIELDS                                                                                    \
     "version topics session_timeout_ms address name capacity rack release_timeout_ms start_from " \
     "offsets released finished load leaving draining delta wait_ms process failures rejoin "      \
-    "prepare_timeout_ms ready stalled lag time_lag_ms former_cluster"
+    "prepare_timeout_ms ready stalled lag time_lag_ms former_cluster labels "                     \
+    "standby_version standby_ready standby_fetch"
 
 enum {
     ITEM_STEPS = 4,
@@ -358,6 +359,35 @@ static bool read_stalled(struct exchange *exchange,
         "an object such as {\"jobs/3\": {\"owner_epoch\": 812, \"silent_ms\": 73000}}");
 }
 
+static bool read_standby(struct exchange *exchange,
+                         yyjson_val *json,
+                         struct worker_heartbeat_request *req)
+{
+    int64_t *version = &req->standby_version;
+    if (!body_number(exchange, json, "standby_version", 0, INT64_MAX, version, version)) {
+        return false;
+    }
+
+    struct span *fetch;
+    if (!copy_texts(exchange, json, "standby_fetch", &fetch, &req->standby_fetch_count)) {
+        return false;
+    }
+    req->standby_fetch = arena_alloc(&exchange->arena,
+                                     (size_t)req->standby_fetch_count * sizeof *req->standby_fetch);
+    for (int32_t i = 0; i < req->standby_fetch_count; i++) {
+        req->standby_fetch[i].shard = fetch[i];
+    }
+
+    struct items items = items_of(exchange, json, "standby_ready");
+    req->standby_ready = alloc_items(&items, sizeof *req->standby_ready);
+    while (next_item(&items)) {
+        items.is_valid = yyjson_is_bool(items.value);
+        req->standby_ready[req->standby_ready_count++] =
+            (struct worker_standby){items.shard, yyjson_is_true(items.value)};
+    }
+    return end_items(&items, "standby_ready", "an object such as {\"jobs/3\": true}");
+}
+
 /* ---- The whole body. The first invalid field is the one that is reported. ---- */
 
 /* What a worker says about itself. The coordinator stores it on a join. In later heartbeats, the
@@ -385,6 +415,9 @@ static bool read_worker(struct exchange *exchange,
         return false;
     }
     if (!copy_text(exchange, json, "rack", &req->rack)) {
+        return false;
+    }
+    if (!body_labels(exchange, json, "labels", &req->labels)) {
         return false;
     }
     if (!body_optional_int32(exchange, json, "release_timeout_ms", &req->release_timeout_ms)) {
@@ -416,6 +449,9 @@ static bool read_reports(struct exchange *exchange, yyjson_val *json, struct dec
         return false;
     }
     if (!read_lags(exchange, json, "time_lag_ms", &req->time_lag_ms, &req->time_lag_ms_count)) {
+        return false;
+    }
+    if (!read_standby(exchange, json, req)) {
         return false;
     }
     return read_stalled(exchange, json, req);

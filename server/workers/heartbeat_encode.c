@@ -96,13 +96,15 @@ static void write_release(struct exchange *exchange,
     json_writer_end_object(&exchange->text);
 }
 
-static void write_prepare(struct exchange *exchange,
-                          const struct worker_heartbeat_response *response)
+static void write_positions(struct exchange *exchange,
+                            const char *name,
+                            const struct worker_prepare *items,
+                            int32_t count)
 {
     struct buf *out = &exchange->text;
-    json_writer_set_object(out, "prepare");
-    for (int32_t i = 0; i < response->prepare_count; i++) {
-        const struct worker_prepare *item = &response->prepare[i];
+    json_writer_set_object(out, name);
+    for (int32_t i = 0; i < count; i++) {
+        const struct worker_prepare *item = &items[i];
         begin_item(exchange, item->shard, item->text.len);
         json_writer_begin_object(out);
         json_writer_set_number(out, "offset", item->offset);
@@ -111,6 +113,25 @@ static void write_prepare(struct exchange *exchange,
             json_writer_set_text(out, "address", item->address);
         }
         json_writer_end_object(out);
+    }
+    json_writer_end_object(out);
+}
+
+static void write_standby(struct exchange *exchange,
+                          const struct worker_heartbeat_response *response)
+{
+    struct buf *out = &exchange->text;
+    json_writer_set_object(out, "standby");
+    json_writer_set_number(out, "version", response->standby_version);
+    json_writer_set_number(out, "refresh_ms", response->standby_refresh_ms);
+    if (response->has_standby_shards) {
+        json_writer_set_array(out, "shards");
+        for (int32_t i = 0; i < response->standby_shards_count; i++) {
+            struct span shard = response->standby_shards[i].shard;
+            yield_steps(exchange->yield, ITEM_STEPS + (int64_t)shard.len / STEP_BYTES);
+            json_writer_text(out, shard);
+        }
+        json_writer_end_array(out);
     }
     json_writer_end_object(out);
 }
@@ -203,7 +224,14 @@ void heartbeat_encode(struct exchange *exchange,
         write_shards(exchange, response);
     }
     if (response->prepare_count > 0) {
-        write_prepare(exchange, response);
+        write_positions(exchange, "prepare", response->prepare, response->prepare_count);
+    }
+    if (response->standby_version != 0) {
+        write_standby(exchange, response);
+    }
+    if (response->standby_positions_count > 0) {
+        write_positions(exchange, "standby_positions", response->standby_positions,
+                        response->standby_positions_count);
     }
     if (response->release_count > 0) {
         write_release(exchange, response);

@@ -19,4 +19,5 @@ target_sources(core PRIVATE
     uniform_release.c
     uniform_spread.c
     weighted.c
-    weighted_moves.c)
+    weighted_moves.c
+    weighted_receivers.c)

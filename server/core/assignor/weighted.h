@@ -2,7 +2,8 @@
  * partitions divided by its capacity.
  *
  * 1. Members keep their current partitions.
- * 2. Unassigned partitions go to the member with the lowest level, heaviest first.
+ * 2. Unassigned partitions go to the member whose level is lowest with them. Those that the least
+ * capacity subscribes to come first, and then the heaviest.
  * 3. Members that kept nothing take partitions from the highest members while that lowers the
  *    maximum. Skipped if input.moves_max > 0: no member has just joined then, so such a move
  *    balances load, and step 4 must damp and count it.

@@ -1,18 +1,10 @@
 #include "server/core/assignor/weighted_moves.h"
 
+#include <stdlib.h>
+
 #include "rpc/base/minmax.h"
 #include "server/core/assignor/weighted.h"
-
-/* The limits of assignor.h keep a level below 2^62. */
-static int64_t level_of(int64_t load, int64_t capacity)
-{
-    return load * ASSIGNOR_CAPACITY / capacity;
-}
-
-static int64_t level_with(const struct weighted_owner *owner, int64_t more)
-{
-    return level_of(owner->load + more, owner->capacity);
-}
+#include "server/core/assignor/weighted_receivers.h"
 
 /* Whether [level] exceeds [other] by more than [percent]. */
 static bool is_above(int64_t level, int64_t other, int percent)
@@ -22,19 +14,10 @@ static bool is_above(int64_t level, int64_t other, int percent)
     return level - other > margin;
 }
 
-/* ---- Choosing a receiver ---- */
-
-/* Receivers are ranked by their level after taking an average partition, which favors members with
- * a large capacity. */
 static void add_load(struct weighted_plan *weighted, int32_t at, int64_t more)
 {
-    struct weighted_owner *owner = &weighted->owners[at];
-    owner->load += more;
-    int64_t key = TOURNAMENT_OUT;
-    if (owner->is_receiver) {
-        key = level_with(owner, weighted->mean_weight);
-    }
-    tournament_set(&weighted->receivers, at, key);
+    weighted->owners[at].load += more;
+    weighted_receivers_set(weighted, at, weighted->owners[at].is_receiver);
 }
 
 static void set_receiver(struct weighted_plan *weighted, int32_t at, bool is_receiver)
@@ -43,31 +26,64 @@ static void set_receiver(struct weighted_plan *weighted, int32_t at, bool is_rec
     add_load(weighted, at, 0);
 }
 
-static bool has_steps(const struct weighted_plan *weighted)
+/* ---- Unassigned items ---- */
+
+struct unassigned {
+    int64_t capacity; /* of the members that may take it */
+    struct weighted_item *item;
+};
+
+static int by_capacity(const void *left, const void *right)
 {
-    return weighted->steps < weighted->plan->input->steps;
+    const struct unassigned *a = left;
+    const struct unassigned *b = right;
+    if (a->capacity != b->capacity) {
+        return a->capacity < b->capacity ? -1 : 1;
+    }
+    return (a->item > b->item) - (a->item < b->item); /* the heaviest first */
 }
 
-/* Returns the lowest receiver that subscribes to the item's topic, or -1. */
-static int32_t find_receiver(struct weighted_plan *weighted, const struct weighted_item *item)
+/* Returns the total capacity of each group's subscribers. */
+static int64_t *group_capacities(const struct weighted_plan *weighted)
 {
     const struct assign_plan *plan = weighted->plan;
-    int32_t group = plan->group_of[item->topic];
-    const int32_t *edges = &plan->group_edges[plan->group_edge_start[group]];
-    int32_t count = assign_plan_edges_of_group(plan, group);
-    int32_t receiver = -1;
-    if (!has_steps(weighted)) {
-        /* The work limit is reached, so look at only one class, and at another one next time. */
-        edges += weighted->steps % count;
-        count = 1;
+    int64_t *capacities = arena_alloc(plan->arena, (size_t)plan->group_count * sizeof *capacities);
+    for (int32_t i = 0; i < plan->class_count; i++) {
+        int64_t capacity = 0;
+        for (int32_t at = plan->class_start[i]; at < plan->class_start[i + 1]; at++) {
+            capacity += weighted->owners[at].capacity;
+        }
+        for (int32_t edge = plan->class_edge_start[i]; edge < plan->class_edge_start[i + 1];
+             edge++) {
+            capacities[plan->edge_group[edge]] += capacity;
+        }
+    }
+    return capacities;
+}
+
+/* Step 2. Items that few members may take come first, or the others would fill those members. */
+static void place_unassigned(struct weighted_plan *weighted)
+{
+    const struct assign_plan *plan = weighted->plan;
+    const int64_t *capacities = group_capacities(weighted);
+    struct unassigned *order =
+        arena_alloc_raw(plan->arena, (size_t)weighted->items_count * sizeof *order);
+    size_t count = 0;
+    for (int32_t i = 0; i < weighted->items_count; i++) {
+        struct weighted_item *item = &weighted->items[i];
+        if (item->owner < 0) {
+            order[count++] = (struct unassigned){capacities[plan->group_of[item->topic]], item};
+        }
+    }
+    if (plan->group_count > 1) {
+        qsort(order, count, sizeof *order, by_capacity);
     }
 
-    for (int32_t i = 0; i < count; i++) {
-        const int32_t *start = &plan->class_start[plan->edge_class[edges[i]]];
-        receiver = tournament_winner(&weighted->receivers, start[0], start[1], receiver);
+    for (size_t i = 0; i < count; i++) {
+        struct weighted_item *item = order[i].item;
+        item->owner = weighted_receivers_find(weighted, item);
+        add_load(weighted, item->owner, item->weight);
     }
-    weighted->steps += count;
-    return receiver;
 }
 
 /* ---- Choosing a move ---- */
@@ -95,19 +111,20 @@ static bool is_worthwhile(const struct weighted_plan *weighted,
         return move.gain > 0;
     }
     const struct weighted_owner *receiver = &weighted->owners[move.receiver];
-    if (!is_above(level_with(donor, 0), level_with(receiver, 0), round->percent)) {
+    if (!is_above(weighted_level_with(donor, 0), weighted_level_with(receiver, 0),
+                  round->percent)) {
         return false;
     }
 
     /* Noise in the loads must not cause moves. */
-    if (move.gain <= level_of((*move.link)->weight, donor->capacity) / 3) {
+    if (move.gain <= weighted_level_of((*move.link)->weight, donor->capacity) / 3) {
         return false;
     }
 
     /* Idle partitions stay, because moving them gains next to nothing. */
-    int64_t mean = level_of(round->load, round->capacity);
+    int64_t mean = weighted_level_of(round->load, round->capacity);
     return is_above(mean + move.gain, mean, WEIGHTED_GAIN_PERCENT) ||
-           move.gain >= level_of(weighted->mean_weight, donor->capacity) / 2;
+           move.gain >= weighted_level_of(weighted->mean_weight, donor->capacity) / 2;
 }
 
 /* Returns the donor's move with the highest gain. Unlinks items that are not worth moving: the
@@ -118,17 +135,17 @@ static struct move find_move(struct weighted_plan *weighted,
 {
     struct move best = {0};
     struct weighted_item **link = &donor->heaviest;
-    while (*link != NULL && has_steps(weighted)) {
+    while (*link != NULL && weighted_has_steps(weighted)) {
         struct weighted_item *item = *link;
-        int32_t receiver = find_receiver(weighted, item);
+        int32_t receiver = weighted_receivers_find(weighted, item);
         if (receiver < 0) {
             *link = item->next;
             continue;
         }
 
-        int64_t donor_after = level_with(donor, -item->weight);
-        int64_t receiver_after = level_with(&weighted->owners[receiver], item->weight);
-        int64_t gain = level_with(donor, 0) - max(donor_after, receiver_after);
+        int64_t donor_after = weighted_level_with(donor, -item->weight);
+        int64_t receiver_after = weighted_level_with(&weighted->owners[receiver], item->weight);
+        int64_t gain = weighted_level_with(donor, 0) - max(donor_after, receiver_after);
         struct move move = {.link = link, .receiver = receiver, .gain = gain};
         if (!is_worthwhile(weighted, round, donor, move)) {
             *link = item->next;
@@ -158,7 +175,7 @@ static bool is_pinned(const struct weighted_plan *weighted, const struct weighte
 /* The lowest key wins a tournament, so the level is negated. */
 static void rank_donor(struct weighted_plan *weighted, int32_t at)
 {
-    tournament_set(&weighted->donors, at, -level_with(&weighted->owners[at], 0));
+    tournament_set(&weighted->donors, at, -weighted_level_with(&weighted->owners[at], 0));
 }
 
 static void begin_round(struct weighted_plan *weighted, struct round *round)
@@ -205,12 +222,12 @@ static int32_t run_round(struct weighted_plan *weighted, struct round round, int
     while (moves < moves_max && round.capacity > 0) {
         int32_t at = tournament_winner(&weighted->donors, 0, weighted->donors.count, -1);
         struct weighted_owner *donor = &weighted->owners[at];
-        int64_t mean = level_of(round.load, round.capacity);
-        if (round.is_damped && !is_above(level_with(donor, 0), mean, round.percent)) {
+        int64_t mean = weighted_level_of(round.load, round.capacity);
+        if (round.is_damped && !is_above(weighted_level_with(donor, 0), mean, round.percent)) {
             break;
         }
         /* A large donor could be its own best receiver. make_move() ranks it again. */
-        tournament_set(&weighted->receivers, at, TOURNAMENT_OUT);
+        weighted_receivers_set(weighted, at, false);
         struct move move = find_move(weighted, &round, donor);
         if (move.link != NULL) {
             make_move(weighted, move);
@@ -241,20 +258,14 @@ int32_t weighted_moves(struct weighted_plan *weighted)
     }
 
     weighted->mean_weight = load / weighted->items_count;
-    tournament_init(&weighted->receivers, input->member_count, weighted->plan->arena);
+    weighted_receivers_init(weighted);
     tournament_init(&weighted->donors, input->member_count, weighted->plan->arena);
     for (int32_t i = 0; i < input->member_count; i++) {
         set_receiver(weighted, i, true);
         has_new = has_new || weighted->owners[i].is_new;
     }
 
-    /* Step 2: the unassigned items, heaviest first. */
-    for (struct weighted_item *item = weighted->items; item < end; item++) {
-        if (item->owner < 0) {
-            item->owner = find_receiver(weighted, item);
-            add_load(weighted, item->owner, item->weight);
-        }
-    }
+    place_unassigned(weighted);
 
     /* Step 3: new members take their share. */
     if (has_new && input->moves_max == 0) {

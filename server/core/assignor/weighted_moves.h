@@ -30,10 +30,26 @@ struct weighted_plan {
     struct weighted_item *items; /* the heaviest first */
     int32_t items_count;
     int64_t mean_weight;
-    struct tournament receivers; /* yields the lowest level */
-    struct tournament donors;    /* yields the highest level */
+    struct weighted_receivers *receivers;
+    struct tournament donors; /* yields the highest level */
     int64_t steps;
 };
+
+/* The limits of assignor.h keep a level below 2^62. */
+static inline int64_t weighted_level_of(int64_t load, int64_t capacity)
+{
+    return load * ASSIGNOR_CAPACITY / capacity;
+}
+
+static inline int64_t weighted_level_with(const struct weighted_owner *owner, int64_t more)
+{
+    return weighted_level_of(owner->load + more, owner->capacity);
+}
+
+static inline bool weighted_has_steps(const struct weighted_plan *weighted)
+{
+    return weighted->steps < weighted->plan->input->steps;
+}
 
 /* Returns the number of moves in step 4. Requires at least one item. */
 int32_t weighted_moves(struct weighted_plan *weighted);

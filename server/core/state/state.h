@@ -105,10 +105,11 @@ struct apply_result {
     int16_t error; /* a Kafka error code; 0: the record took effect */
     /* The id of the record's group, even if the record created it; 0: none. */
     uint64_t group;
-    uint64_t id;        /* the id of the group, member or topic that it has created */
-    uint32_t ignored;   /* entries of a commit that are acknowledged, but not stored */
-    int32_t relisted;   /* shards that were unlisted */
-    int32_t late_links; /* from shards to parents that were declared after them */
+    uint64_t id;                  /* the id of the group, member or topic that it has created */
+    uint32_t ignored;             /* entries of a commit that are acknowledged, but not stored */
+    int32_t relisted;             /* shards that were unlisted */
+    int32_t late_links;           /* from shards to parents that were declared after them */
+    int32_t requirements_changed; /* shards that existed with other ones */
 };
 
 /* An entry of a commit, for a partition in which the group already had an offset. */

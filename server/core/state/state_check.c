@@ -8,6 +8,7 @@
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
 #include "server/core/state/topic/lineage.h"
+#include "server/core/state/topic/requirements.h"
 #include "server/core/state/topic/shard_labels.h"
 
 static void check_owner_epochs(const struct state *state, struct assigned_ranges ranges)
@@ -71,6 +72,7 @@ static void check_topics(const struct state *state, struct state_totals *found, 
         ensure(topic->hash == topic_hash(topic));
         lineage_check(topic);
         shard_labels_check(topic);
+        requirements_check(topic);
         found->ending += shard_names_counts(topic).ending;
         found->unlisted += shard_names_counts(topic).unlisted;
         ensure(state_topic(state, topic->name) == topic);

@@ -54,7 +54,7 @@ int64_t state_size_of_record(const struct record_consumer_member *record)
     size_t bytes = record->member_id.len + record->instance_id.len + record->client_id.len +
                    record->client_host.len + record->rack_id.len + record->regex.len +
                    record->server_assignor.len + record->address.len + record->user.len +
-                   record->process.len;
+                   record->process.len + record->labels.len;
     for (int32_t i = 0; i < record->topics_count; i++) {
         bytes += STATE_SIZE_NAME + record->topics[i].len;
     }

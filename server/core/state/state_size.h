@@ -12,9 +12,11 @@
 
 enum {
     STATE_SIZE_TOPIC = 256,
-    STATE_SIZE_PARTITION = 56, /* including a lineage, which it may get at any time */
-    STATE_SIZE_LABELS = 1792,  /* extra per named topic */
-    STATE_SIZE_LABEL = 56,     /* extra per partition of a named topic */
+    STATE_SIZE_PARTITION = 56,      /* including a lineage, which it may get at any time */
+    STATE_SIZE_LABELS = 1792,       /* extra per named topic */
+    STATE_SIZE_LABEL = 56,          /* extra per partition of a named topic */
+    STATE_SIZE_REQUIREMENTS = 8704, /* extra per topic in which a shard requires labels */
+    STATE_SIZE_REQUIREMENT = 12,    /* extra per partition of such a topic */
     STATE_SIZE_ACL = 160,
     STATE_SIZE_QUOTA = 192, /* an entity with its quotas */
     STATE_SIZE_GROUP = 384,
@@ -35,6 +37,11 @@ enum {
 static inline int64_t state_size_of_topic(struct span name, int64_t partitions)
 {
     return STATE_SIZE_TOPIC + (int64_t)name.len + partitions * STATE_SIZE_PARTITION;
+}
+
+static inline int64_t state_size_of_requirements(int64_t partitions)
+{
+    return STATE_SIZE_REQUIREMENTS + partitions * STATE_SIZE_REQUIREMENT;
 }
 
 static inline int64_t state_size_of_acl(const struct acl *acl)

@@ -41,6 +41,9 @@ struct usage usage_of_topic(const struct topic *topic)
         size += STATE_SIZE_LABELS + (int64_t)topic->partitions_count * STATE_SIZE_LABEL;
         size += shard_names_counts(topic).name_bytes;
     }
+    if (topic->requirements != NULL) {
+        size += state_size_of_requirements(topic->partitions_count);
+    }
     return (struct usage){.topics = 1, .partitions = topic->partitions_count, .stored_size = size};
 }
 

@@ -6,9 +6,11 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/state_quota.h"
+#include "server/core/state/records/feature_level.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/topics/reclaim.h"
 #include "server/core/topics/shard_parents.h"
+#include "server/core/topics/shard_requirements.h"
 #include "server/core/topics/topics.h"
 #include "server/core/topics/unlisted_expiry.h"
 
@@ -103,6 +105,7 @@ static struct request_error reserve_quota(struct coordinator *c,
     }
 
     bytes += (int64_t)record->growth * STATE_SIZE_LABEL;
+    bytes += shard_requirements_size(topic, record);
     if (bytes == 0) {
         return REQUEST_ERROR_NONE;
     }
@@ -117,6 +120,18 @@ static bool changes_weight(const struct shard_batch *batch,
     return batch->weight >= 0 && label.phase != SHARD_VACANT && batch->weight != label.weight;
 }
 
+bool shard_batch_changes_requirements(const struct shard_batch *batch,
+                                      const struct topic *topic,
+                                      int32_t i)
+{
+    if (batch->requirements == NULL) {
+        return false;
+    }
+    int32_t partition = find_created(batch, topic, i);
+    return partition >= 0 &&
+           shard_requirements_change(topic, partition, batch->requirements[i].labels);
+}
+
 /* The names of a batch of creations that change something. */
 struct creations {
     struct record_shards_named record;
@@ -124,7 +139,8 @@ struct creations {
     int64_t new_bytes;
     struct span *resumed; /* the names of the unlisted shards */
     int32_t resumed_count;
-    bool changes_listing; /* of a shard that exists */
+    bool changes_listing;      /* of a shard that exists */
+    bool changes_requirements; /* the same */
 };
 
 static struct creations select_creations(struct coordinator *c,
@@ -145,6 +161,11 @@ static struct creations select_creations(struct coordinator *c,
     if (batch->declarations != NULL) {
         record->declarations = arena_alloc_raw(arena, count * sizeof *record->declarations);
     }
+    /* At a lower level, all requirements are empty and change nothing. */
+    bool is_supported = state_totals(c->state)->feature_level >= FEATURE_LEVEL_PLACEMENT;
+    if (batch->requirements != NULL && is_supported) {
+        record->requirements = arena_alloc_raw(arena, count * sizeof *record->requirements);
+    }
 
     for (int32_t i = 0; i < batch->count; i++) {
         if (shard_batch_is_deleted_parent(batch, topic, i)) {
@@ -159,12 +180,17 @@ static struct creations select_creations(struct coordinator *c,
             creations.resumed[creations.resumed_count++] = name;
         } else if (!shard_batch_is_repeated(batch, topic, i)) {
             creations.changes_listing = true;
+        } else if (shard_batch_changes_requirements(batch, topic, i)) {
+            creations.changes_requirements = true;
         } else if (!changes_weight(batch, topic, partition)) {
             continue;
         }
         record->names[record->names_count++] = name;
         if (batch->declarations != NULL) {
             record->declarations[record->declarations_count++] = batch->declarations[i];
+        }
+        if (record->requirements != NULL) {
+            record->requirements[record->requirements_count++] = batch->requirements[i];
         }
     }
     return creations;
@@ -179,6 +205,9 @@ static struct change_event event_of(const struct creations *creations,
     }
     if (creations->changes_listing || creations->resumed_count > 0) {
         return (struct change_event){AUDIT_UPDATE, "shards_listed", "topic", name};
+    }
+    if (creations->changes_requirements) {
+        return (struct change_event){AUDIT_UPDATE, "shard_requirements_changed", "topic", name};
     }
     return (struct change_event){AUDIT_UPDATE, "shard_weights_changed", "topic", name};
 }
@@ -198,6 +227,9 @@ static struct request_error add_creations(struct coordinator *c,
     struct request_error failure = REQUEST_ERROR_NONE;
     if (topic == NULL) {
         failure = topics_check_new(c, req, batch->topic);
+    }
+    if (failure.error == KAFKA_NONE) {
+        failure = shard_requirements_fit(req, topic, record);
     }
     if (failure.error == KAFKA_NONE) {
         failure = reserve_quota(c, req, topic, record, creations.new_count, creations.new_bytes);

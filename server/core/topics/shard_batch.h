@@ -11,7 +11,8 @@
 #include "server/core/state/topic/declaration.h"
 
 enum shard_batch_kind {
-    SHARD_BATCH_CREATE, /* also relists, sets the weight, and creates a missing topic */
+    SHARD_BATCH_CREATE, /* also relists, sets the weight and requirements, and creates a missing
+                           topic */
     SHARD_BATCH_UNLIST,
     SHARD_BATCH_DELETE
 };
@@ -25,6 +26,7 @@ struct shard_batch {
     uint64_t if_version;
 
     const struct shard_declaration *declarations; /* of creations, one for each name; or NULL */
+    const struct shard_requirement *requirements; /* the same */
     int32_t weight;                               /* of creations; -1: unchanged */
     bool is_forced;                               /* it may delete listed stream shards */
 };
@@ -48,6 +50,11 @@ struct request_error shard_batch_version_conflict(struct request *req);
 
 /* Whether the topic has name [i] of the creations, as it is declared. [topic] may be NULL. */
 bool shard_batch_is_repeated(const struct shard_batch *batch, const struct topic *topic, int32_t i);
+
+/* Whether name [i] of the creations exists with other requirements. [topic] may be NULL. */
+bool shard_batch_changes_requirements(const struct shard_batch *batch,
+                                      const struct topic *topic,
+                                      int32_t i);
 
 /* Whether name [i] of the creations is that of a deleted parent. It is skipped: an application that
  * declares its shards at each start may not know of the split, and the new shard would start at 0

@@ -5,6 +5,7 @@
  * results. A list that changes nothing proposes an empty entry as a read barrier.
  *
  * Each record of a conditional request carries the version that it expects, and apply checks it. */
+#include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/handlers.h"
 #include "server/core/request/authorize.h"
@@ -15,6 +16,7 @@
 #include "server/core/topics/shard_batch.h"
 #include "server/core/topics/shard_parents.h"
 #include "server/core/topics/shard_requests.h"
+#include "server/core/topics/shard_requirements.h"
 #include "server/core/topics/topics.h"
 
 static int32_t count_names(const struct shard_names_request *request)
@@ -32,6 +34,7 @@ static struct shard_batch creations_of(const struct shard_names_request *request
         .count = request->create_count,
         .declarations =
             has_declarations && request->create_count > 0 ? request->declarations : NULL,
+        .requirements = request->requirements_count > 0 ? request->requirements : NULL,
         .weight = request->weight,
     };
 }
@@ -173,6 +176,7 @@ static void batch_applied(struct coordinator *c,
     } else {
         response->created += (int32_t)result.id;
         response->relisted += result.relisted;
+        response->requirements_changed += result.requirements_changed;
     }
 
     /* No later proposal has been applied yet, so this is the topic as the batch has left it. */
@@ -200,7 +204,18 @@ static size_t total_bytes(const struct span *names, int32_t count)
     return bytes;
 }
 
-static struct request_error check_request(struct request *req)
+static struct request_error check_requirements(const struct coordinator *c, struct request *req)
+{
+    const struct shard_names_request *request = req->body;
+    struct request_error failure = REQUEST_ERROR_NONE;
+    for (int32_t i = 0; i < request->requirements_count && failure.error == KAFKA_NONE; i++) {
+        failure =
+            shard_requirements_check(c, req, request->create[i], request->requirements[i].labels);
+    }
+    return failure;
+}
+
+static struct request_error check_request(const struct coordinator *c, struct request *req)
 {
     const struct shard_names_request *request = req->body;
     if (count_names(request) > LIMIT_SHARD_NAMES) {
@@ -220,11 +235,14 @@ static struct request_error check_request(struct request *req)
         const struct shard_declaration *declaration = &request->declarations[i];
         bytes += total_bytes(declaration->parents, declaration->parents_count);
     }
+    for (int32_t i = 0; i < request->requirements_count; i++) {
+        bytes += request->requirements[i].labels.len;
+    }
     if (bytes > LIMIT_SHARD_NAMES_BYTES) {
         return response_format_error(
             req, KAFKA_INVALID_REQUEST,
-            "The names in a request may total at most %d bytes. Nothing was changed. Split the "
-            "request.",
+            "The names and labels in a request may total at most %d bytes. Nothing was changed. "
+            "Split the request.",
             LIMIT_SHARD_NAMES_BYTES);
     }
     if (request->weight > LIMIT_SHARD_WEIGHT) {
@@ -233,6 +251,9 @@ static struct request_error check_request(struct request *req)
     }
     struct request_error failure =
         shard_requests_check_names(req, request->create, request->create_count);
+    if (failure.error == KAFKA_NONE) {
+        failure = check_requirements(c, req);
+    }
     if (failure.error == KAFKA_NONE) {
         failure = shard_requests_check_names(req, request->unlist, request->unlist_count);
     }
@@ -255,7 +276,8 @@ static bool is_done_already(const struct request *req, const struct topic *topic
     }
     struct shard_batch batch = creations_of(request);
     for (int32_t i = 0; i < batch.count; i++) {
-        if (!needs_no_creation(&batch, topic, i)) {
+        if (!needs_no_creation(&batch, topic, i) ||
+            shard_batch_changes_requirements(&batch, topic, i)) {
             return false;
         }
     }
@@ -329,13 +351,16 @@ static void note_rejection(struct coordinator *c, const struct shard_names_reque
 
 void shard_naming_handle(struct coordinator *c, struct request *req)
 {
+    const struct shard_names_request *request = req->body;
+    ensure(request->requirements_count == 0 ||
+           request->requirements_count == request->create_count);
     if (is_denied(c, req)) {
         return;
     }
 
     /* The handler runs again for each list and each conflict, and keeps one response throughout. */
     if (req->attempts == 0) {
-        req->deferred.response = shard_requests_error(req, check_request(req));
+        req->deferred.response = shard_requests_error(req, check_request(c, req));
     }
     req->attempts++;
     const struct shard_names_response *response = req->deferred.response;

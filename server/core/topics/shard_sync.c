@@ -20,6 +20,10 @@
 static_assert((1 + SHARD_PARENTS) * LIMIT_SHARD_NAME_BYTES * LIMIT_SYNC_BATCH <=
                   LIMIT_SHARD_NAMES_BYTES,
               "a batch fits into a log entry");
+static_assert(((1 + SHARD_PARENTS) * LIMIT_SHARD_NAME_BYTES + LIMIT_LABEL_LIST_BYTES) *
+                      (LIMIT_SYNC_BATCH / 2) <=
+                  LIMIT_SHARD_NAMES_BYTES,
+              "half a batch with requirements fits too");
 
 /* The progress of a request, in its arena. */
 struct shard_sync {
@@ -32,6 +36,7 @@ struct shard_sync {
     int32_t done;        /* how many shards of that step have been applied */
     int32_t batch_max;   /* LIMIT_SYNC_BATCH, or less near a limit */
     uint64_t version;    /* that the topic's shards must have */
+    int32_t requirements_changed;
 };
 
 /* Moves on to the next step that has shards left, if the current one has none. */
@@ -49,7 +54,7 @@ static const void *make_plan(struct coordinator *c, struct request *req)
     struct shard_sync *sync = arena_alloc(req->arena, sizeof *sync);
     sync->version = (uint64_t)request->if_version;
     sync->batch_max = LIMIT_SYNC_BATCH;
-    sync->failure = sync_list_read(req, &sync->list);
+    sync->failure = sync_list_read(c, req, &sync->list);
     if (sync->failure.error == KAFKA_NONE) {
         sync->failure = sync_plan_make(c, req, &sync->list, &sync->plan);
     }
@@ -86,6 +91,10 @@ static struct shard_batch next_batch(const struct request *req)
     if (shards->declarations != NULL) {
         batch.declarations = shards->declarations + sync->done;
     }
+    if (shards->requirements != NULL) {
+        batch.requirements = shards->requirements + sync->done;
+        batch.count = min(batch.count, LIMIT_SYNC_BATCH / 2);
+    }
     return batch;
 }
 
@@ -104,6 +113,7 @@ static void respond(struct coordinator *c, struct request *req)
         response->unlisted_count = plan->steps[SYNC_UNLIST].count;
         response->deferred = plan->deferred.names;
         response->deferred_count = plan->deferred.count;
+        response->requirements_changed = sync->requirements_changed;
         response->invalid = sync->list.invalid;
         response->invalid_count = sync->list.invalid_count;
     }
@@ -134,6 +144,7 @@ static void batch_applied(struct coordinator *c,
     struct shard_sync *sync = req->sync;
     sync->version = topic_shards_version(state_topic(c->state, batch.topic));
     sync->done += batch.count;
+    sync->requirements_changed += result.requirements_changed;
     skip_finished_steps(sync);
     request_dispatch(c, req);
 }

@@ -1,9 +1,11 @@
 #include "server/core/topics/sync_list.h"
 
+#include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/sort.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/topics/shard_parents.h"
+#include "server/core/topics/shard_requirements.h"
 
 /* ---- Finding a name in the request ----
  *
@@ -256,7 +258,77 @@ static struct request_error check_length(struct request *req)
     return REQUEST_ERROR_NONE;
 }
 
-struct request_error sync_list_read(struct request *req, struct sync_list *list)
+static bool is_subset(struct span list, struct span other)
+{
+    struct span label;
+    while (label_list_next(&list, &label)) {
+        if (!label_list_has(other, label)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Stores the requirement of item [i] at the first position of its name in [merged]. */
+static struct request_error merge_requirement(const struct coordinator *c,
+                                              struct request *req,
+                                              const struct sync_list *list,
+                                              struct span *merged,
+                                              int32_t i)
+{
+    const struct shard_sync_request *request = req->body;
+    struct span name = request->names[i];
+    struct span labels = request->requirements[i].labels;
+    if (span_is_null(labels) || !shard_names_is_legal(name)) {
+        return REQUEST_ERROR_NONE;
+    }
+    struct request_error failure = shard_requirements_check(c, req, name, labels);
+    if (failure.error != KAFKA_NONE) {
+        return failure;
+    }
+
+    struct span *first = &merged[position_of(list, name)];
+    if (!span_is_null(*first) && !(is_subset(*first, labels) && is_subset(labels, *first))) {
+        return response_format_error(
+            req, KAFKA_INVALID_REQUEST,
+            "The list has the shard \"%.*s\" twice, with different requirements. Nothing was "
+            "changed.",
+            RESPONSE_SPAN(name));
+    }
+    *first = labels;
+    return REQUEST_ERROR_NONE;
+}
+
+/* Call it when the list has its names. */
+static struct request_error read_requirements(const struct coordinator *c,
+                                              struct request *req,
+                                              struct sync_list *list)
+{
+    const struct shard_sync_request *request = req->body;
+    ensure(request->requirements_count == request->names_count);
+    struct span *merged = arena_alloc(req->arena, (size_t)request->names_count * sizeof *merged);
+    for (int32_t i = 0; i < request->names_count; i++) {
+        struct request_error failure = merge_requirement(c, req, list, merged, i);
+        if (failure.error != KAFKA_NONE) {
+            return failure;
+        }
+        count_searches(req, 1, request->names[i]);
+        yield_step(req->yield, request->requirements[i].labels.len);
+    }
+
+    list->requirements =
+        arena_alloc_raw(req->arena, (size_t)list->count * sizeof *list->requirements);
+    for (int32_t i = 0; i < list->count; i++) {
+        list->requirements[i] =
+            (struct shard_requirement){merged[position_of(list, list->names[i])]};
+        count_searches(req, 1, list->names[i]);
+    }
+    return REQUEST_ERROR_NONE;
+}
+
+struct request_error sync_list_read(const struct coordinator *c,
+                                    struct request *req,
+                                    struct sync_list *list)
 {
     const struct shard_sync_request *request = req->body;
     struct request_error failure = check_length(req);
@@ -268,7 +340,12 @@ struct request_error sync_list_read(struct request *req, struct sync_list *list)
     list->names = arena_alloc_raw(req->arena, (size_t)request->names_count * sizeof *list->names);
     sort_names(req, list);
     if (request->parents_count > 0) {
-        return read_stream(req, list);
+        failure = read_stream(req, list);
+    } else {
+        failure = read_names(req, list);
     }
-    return read_names(req, list);
+    if (failure.error != KAFKA_NONE || request->requirements_count == 0) {
+        return failure;
+    }
+    return read_requirements(c, req, list);
 }

@@ -5,6 +5,7 @@
 #include "server/core/state/topic/lineage_walk.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/topics/shard_parents.h"
+#include "server/core/topics/shard_requirements.h"
 
 struct planner {
     struct coordinator *c;
@@ -59,6 +60,9 @@ static void declare(struct planner *planner, int32_t i)
     if (declared->declarations != NULL) {
         declared->declarations[declared->count] = planner->list->declarations[i];
     }
+    if (declared->requirements != NULL) {
+        declared->requirements[declared->count] = planner->list->requirements[i];
+    }
     add_name(declared, planner->list->names[i]);
 }
 
@@ -81,6 +85,21 @@ static bool frees_name(const struct topic *topic, int32_t partition)
     return shard_names_phase(topic, partition) == SHARD_ENDING && !is_remembered;
 }
 
+/* Whether item [i] of the list changes the shard that has its name. */
+static bool is_update(const struct planner *planner, int32_t i, int32_t partition)
+{
+    const struct sync_list *list = planner->list;
+    if (list->requirements != NULL &&
+        shard_requirements_change(planner->topic, partition, list->requirements[i].labels)) {
+        return true;
+    }
+    if (list->declarations == NULL) {
+        return false;
+    }
+    return declaration_compare(planner->topic, partition, &list->declarations[i]) ==
+           DECLARATION_EXTENDS;
+}
+
 static void plan_name(struct planner *planner, int32_t i)
 {
     const struct topic *topic = planner->topic;
@@ -97,11 +116,7 @@ static void plan_name(struct planner *planner, int32_t i)
     }
 
     lineage_mark(planner->named, partition);
-    if (planner->list->declarations == NULL || !shard_names_exists(topic, partition)) {
-        return;
-    }
-    const struct shard_declaration *declaration = &planner->list->declarations[i];
-    if (declaration_compare(topic, partition, declaration) == DECLARATION_EXTENDS) {
+    if (shard_names_exists(topic, partition) && is_update(planner, i, partition)) {
         declare(planner, i);
     }
 }
@@ -292,6 +307,10 @@ struct request_error sync_plan_make(struct coordinator *c,
     plan->steps[SYNC_DECLARE] = new_shards(&planner, list->count);
     if (list->declarations != NULL) {
         plan->steps[SYNC_DECLARE].declarations = new_declarations(&planner, list->count);
+    }
+    if (list->requirements != NULL) {
+        plan->steps[SYNC_DECLARE].requirements =
+            arena_alloc_raw(req->arena, (size_t)list->count * sizeof *list->requirements);
     }
     if (planner.topic != NULL) {
         planner.named = lineage_new_bits(planner.topic, req->arena);

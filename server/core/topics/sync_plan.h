@@ -8,6 +8,7 @@
 struct sync_shards {
     struct span *names;
     struct shard_declaration *declarations; /* one for each name, or NULL */
+    struct shard_requirement *requirements; /* the same */
     int32_t count;
 };
 
@@ -16,7 +17,7 @@ enum sync_step {
     /* First, or a new shard could take the number of a deleted stream shard that is listed again.
      * That one would then be created and read a second time. */
     SYNC_RELIST,
-    /* New shards, and those whose declarations add to what the topic knows. Parents come first. */
+    /* New shards, and those whose declarations or requirements are new. Parents come first. */
     SYNC_DECLARE,
     /* Last, so that an interrupted sync has stopped nothing whose successor is missing. */
     SYNC_UNLIST,

@@ -68,3 +68,19 @@ bool member_view_has_room(const struct group_slot *slot, const struct member *me
 {
     return placement_room(slot, member) > 0;
 }
+
+struct standby_view member_view_standby(const struct group_slot *slot, const struct member *member)
+{
+    if (slot->runtime == NULL || !consumer_is_worker(member)) {
+        return (struct standby_view){0};
+    }
+    const struct member_session *session = session_of(slot->runtime, member);
+    if (session == NULL || session->consumer == NULL || session->consumer->worker == NULL) {
+        return (struct standby_view){0};
+    }
+    const struct standby_session *standby = session->consumer->worker->standby;
+    if (standby == NULL) {
+        return (struct standby_view){0};
+    }
+    return (struct standby_view){true, standby->shards, standby->ready};
+}

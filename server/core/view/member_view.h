@@ -7,6 +7,8 @@
 
 #include <stdint.h>
 
+#include "server/core/state/ranges/range_set.h"
+
 struct group_slot;
 struct member;
 struct principal;
@@ -47,5 +49,13 @@ enum member_view_role member_view_role(const struct group_slot *slot, const stru
 /* Whether the member of a consumer group may be given a shard that is not pinned to it. It may not
  * if it is at max_shards, has no capacity, or is not active. */
 bool member_view_has_room(const struct group_slot *slot, const struct member *member);
+
+/* The ranges are valid until the coordinator's next input. */
+struct standby_view {
+    bool is_capable;         /* the worker has told this leader that it can be a standby */
+    struct range_set shards; /* for which it is the standby */
+    struct range_set ready;  /* of which it has a copy; some may be about to move to it instead */
+};
+struct standby_view member_view_standby(const struct group_slot *slot, const struct member *member);
 
 #endif

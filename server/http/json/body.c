@@ -1,4 +1,6 @@
 #include "server/http/json/body.h"
+#include "rpc/base/memory.h"
+#include "server/core/state/topic/label_list.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -113,6 +115,34 @@ bool body_texts(struct exchange *exchange,
                       "The field \"%s\" must be an array of at most %d strings.", name, max);
     }
     return is_good;
+}
+
+bool body_labels(struct exchange *exchange, yyjson_val *object, const char *name, struct span *out)
+{
+    if (body_field(object, name) == NULL) {
+        return true;
+    }
+    struct span *labels;
+    int32_t count;
+    if (!body_texts(exchange, object, name, LIMIT_TOPIC_LABELS, &labels, &count)) {
+        return false;
+    }
+
+    size_t bytes = 0;
+    for (int32_t i = 0; i < count; i++) {
+        if (!label_is_legal(labels[i])) {
+            return body_reject(exchange, name, "a list of labels. Each has " LABEL_FORM);
+        }
+        bytes += labels[i].len + 1;
+    }
+    uint8_t *list = arena_alloc_raw(&exchange->arena, bytes);
+    uint8_t *at = list;
+    for (int32_t i = 0; i < count; i++) {
+        memory_put(&at, labels[i]);
+        *at++ = ',';
+    }
+    *out = count == 0 ? SPAN_EMPTY : span_of(list, bytes - 1);
+    return true;
 }
 
 bool body_number(struct exchange *exchange,

@@ -47,6 +47,10 @@ bool body_texts(struct exchange *exchange,
                 struct span **out,
                 int32_t *count);
 
+/* A list of labels, as one text in the exchange's arena (core/state/topic/label_list.h). [out] is
+ * unchanged if the member is missing or null. */
+bool body_labels(struct exchange *exchange, yyjson_val *object, const char *name, struct span *out);
+
 /* [absent]: the value if the member is missing or null. If [absent] is NULL, the member must be
  * there. */
 bool body_number(struct exchange *exchange,

@@ -62,6 +62,7 @@ void consumer_runtime_arm(struct coordinator *c, struct group_runtime *runtime)
     cg->patterns_ms = INT64_MIN;
     runtime->consumer = cg;
     placement_init(c, runtime);
+    standbys_init(&cg->standbys);
     balance_init(c, runtime);
     failures_init(&cg->failures);
     strikes_init(&cg->strikes);
@@ -120,6 +121,7 @@ void consumer_runtime_free(struct coordinator *c, struct group_runtime *runtime)
     costly_writes_remove(c, &cg->seek.end);
     deadline_clear(&c->deadlines, &cg->shards.retry);
     placement_reset(c, &cg->placement);
+    standbys_close(c, &cg->standbys);
     balance_close(c, &cg->balance);
     failures_close(c, &cg->failures);
     strikes_close(c, &cg->strikes);

@@ -12,6 +12,7 @@
 #include "server/core/group/consumer/failures/failures.h"
 #include "server/core/group/consumer/failures/strikes.h"
 #include "server/core/group/consumer/placement/placement.h"
+#include "server/core/group/consumer/placement/standbys.h"
 #include "server/core/group/consumer/seek_end.h"
 #include "server/core/group/consumer/subscription/consumer_shards.h"
 #include "server/core/group/consumer/subscription/subscription_scan.h"
@@ -70,6 +71,7 @@ struct consumer_runtime {
     struct failures failures;
     struct strikes strikes;
     struct placement placement;
+    struct standbys standbys;
     struct subscription_scan scan;
     struct seek_timer seek;
 

@@ -318,13 +318,14 @@ struct record_consumer_member classic_joiner_record(const struct classic_joiner 
 }
 
 enum consumer_member_change classic_joiner_compare(const struct classic_joiner *joiner,
+                                                   const struct state *state,
                                                    const struct group *group,
                                                    struct request *req,
                                                    struct record_consumer_member *record)
 {
     const struct join_group_request *request = req->body;
     const struct member *old = joiner->old;
-    enum consumer_member_change change = consumer_member_compare(req, group, old, record);
+    enum consumer_member_change change = consumer_member_compare(state, req, group, old, record);
     if (change != MEMBER_SAME) {
         return change;
     }

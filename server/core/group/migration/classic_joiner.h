@@ -42,6 +42,7 @@ struct record_consumer_member classic_joiner_record(const struct classic_joiner 
 /* Compares the record with [old]. Ignores the subscription's owned partitions and generation, which
  * change with every join. */
 enum consumer_member_change classic_joiner_compare(const struct classic_joiner *joiner,
+                                                   const struct state *state,
                                                    const struct group *group,
                                                    struct request *req,
                                                    struct record_consumer_member *record);

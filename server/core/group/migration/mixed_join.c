@@ -206,7 +206,7 @@ static void rejoin(struct coordinator *c,
     struct record_consumer_member record =
         classic_joiner_record(joiner, runtime->slot->committed, req);
     enum consumer_member_change change =
-        classic_joiner_compare(joiner, runtime->slot->committed, req, &record);
+        classic_joiner_compare(joiner, c->state, runtime->slot->committed, req, &record);
     if (is_late(session, joiner)) {
         /* librdkafka's join also looks late after a lost SyncGroup response. It would not send a
          * new subscription again by itself. */
@@ -254,7 +254,8 @@ static void join(struct coordinator *c,
     bool bumps_epoch = true;
     if (old != NULL) {
         session = session_of(runtime, old);
-        enum consumer_member_change change = classic_joiner_compare(joiner, group, req, &record);
+        enum consumer_member_change change =
+            classic_joiner_compare(joiner, c->state, group, req, &record);
         bumps_epoch = change == MEMBER_SUBSCRIBES || needs_fencing(old);
     }
 

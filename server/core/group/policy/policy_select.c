@@ -10,6 +10,7 @@
 #include "server/core/group/runtime/member_principal.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/request/authorize.h"
+#include "server/core/request/feature_check.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group_routes.h"
 #include "server/core/state/topic/shard_names.h"
@@ -132,6 +133,10 @@ static struct request_error select_settings(struct selection *selection)
     for (int32_t i = 0; i < selection->request->settings_count; i++) {
         const struct group_policy_request_setting *setting = &selection->request->settings[i];
         struct request_error failure = check_timing(selection, *setting);
+        if (setting->key >= GROUP_SETTING_STANDBYS && setting->value >= 0) {
+            failure = feature_check(selection->c, selection->req, FEATURE_LEVEL_PLACEMENT,
+                                    GROUP_SETTING_INFO[setting->key].name);
+        }
         if (failure.error != KAFKA_NONE) {
             return failure;
         }

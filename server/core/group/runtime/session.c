@@ -110,6 +110,21 @@ void session_cancel_removal(struct member_session *session)
     session->has_lost_lease = false;
 }
 
+static void free_worker(struct worker_session *worker)
+{
+    ensure(worker->long_poll == NULL);
+    if (worker->standby != NULL) {
+        free(worker->standby->shards.ranges);
+        free(worker->standby->listed.ranges);
+        free(worker->standby->ready.ranges);
+        free(worker->standby->dropped.ranges);
+        free(worker->standby);
+    }
+    free(worker->awaited.ranges);
+    free(worker->ready.ranges);
+    free(worker);
+}
+
 static void release(struct coordinator *c, struct member_session *session)
 {
     ensure(session->join == NULL && session->sync == NULL);
@@ -117,10 +132,7 @@ static void release(struct coordinator *c, struct member_session *session)
     if (session->consumer != NULL) {
         deadline_clear(&c->deadlines, &session->consumer->revoke_due);
         if (session->consumer->worker != NULL) {
-            ensure(session->consumer->worker->long_poll == NULL);
-            free(session->consumer->worker->awaited.ranges);
-            free(session->consumer->worker->ready.ranges);
-            free(session->consumer->worker);
+            free_worker(session->consumer->worker);
         }
         principal_release(session->consumer->principal);
         free(session->consumer);

@@ -19,19 +19,33 @@ struct group_runtime;
 
 enum session_kind { SESSION_PENDING, SESSION_CANDIDATE, SESSION_MEMBER };
 
+/* What the leader knows of a worker that can be a standby (group/consumer/placement/standbys.h).
+ * The ranges are on the heap. */
+struct standby_session {
+    int64_t version; /* of [listed] and [refresh_ms] */
+    int32_t refresh_ms;
+    bool is_known;            /* false: it has yet to report the list of an earlier leader */
+    struct range_set shards;  /* for which it is the standby */
+    struct range_set listed;  /* of which it is told to keep a copy */
+    struct range_set ready;   /* the listed ones of which it has one */
+    struct range_set dropped; /* they have left the list since it last confirmed a version */
+};
+
 /* Additional session data of a worker (group/worker/). */
 struct worker_session {
-    struct long_poll *long_poll; /* its delayed heartbeat; NULL: none */
-    uint64_t sent_version;       /* the version in the last response */
-    int32_t sent_handovers;      /* how many shards it had to release or prepare at that time */
-    int32_t handover_poll_ms;    /* length of the next long poll, if that number stays */
-    uint64_t offsets_proposal;   /* the number of its last proposal outside a batch */
-    int64_t drained_ms;          /* when its bucket for LIMIT_IDLE_HEARTBEATS is empty */
-    bool sent_drained;           /* the last response said so */
-    bool is_warned;              /* the truncation of its assignment has been logged */
-    struct range_set awaited;    /* to be released by revoke_due; the ranges are on the heap */
-    uint64_t awaited_version;    /* the worker's version when [awaited] was computed */
-    struct range_set ready;      /* incoming shards that it has prepared; on the heap */
+    struct long_poll *long_poll;     /* its delayed heartbeat; NULL: none */
+    uint64_t sent_version;           /* the version in the last response */
+    int32_t sent_handovers;          /* how many shards it had to release or prepare at that time */
+    int32_t handover_poll_ms;        /* length of the next long poll, if that number stays */
+    uint64_t offsets_proposal;       /* the number of its last proposal outside a batch */
+    int64_t drained_ms;              /* when its bucket for LIMIT_IDLE_HEARTBEATS is empty */
+    bool sent_drained;               /* the last response said so */
+    bool sent_invitation;            /* to become a standby */
+    bool is_warned;                  /* the truncation of its assignment has been logged */
+    struct range_set awaited;        /* to be released by revoke_due; the ranges are on the heap */
+    uint64_t awaited_version;        /* the worker's version when [awaited] was computed */
+    struct range_set ready;          /* incoming shards that it has prepared; on the heap */
+    struct standby_session *standby; /* owned; NULL: it has not announced that */
     /* A Bloom filter of the shards whose offsets its records in flight may change. */
     uint8_t written[128];
 };

@@ -5,6 +5,8 @@
 #include "server/core/group/consumer/member/consumer_response.h"
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/request/authorize.h"
+#include "server/core/request/feature_check.h"
+#include "server/core/state/topic/label_list.h"
 
 struct bound {
     const char *what;
@@ -40,6 +42,12 @@ struct request_error worker_check_heartbeat(const struct worker_heartbeat *hb)
         {"The number of shards in failures", request->failures_count, 0, LIMIT_HEARTBEAT_SHARDS},
         {"The number of shards in load", request->load_count, 0, LIMIT_HEARTBEAT_SHARDS},
         {"The number of shards in ready", request->ready_count, 0, LIMIT_HEARTBEAT_SHARDS},
+        {"standby_version", request->standby_version, 0, INT64_MAX},
+        /* The list also has the shards that the worker is about to take over. */
+        {"The number of shards in standby_ready", request->standby_ready_count, 0,
+         2 * (int64_t)LIMIT_STANDBY_SHARDS},
+        {"The number of shards in standby_fetch", request->standby_fetch_count, 0,
+         LIMIT_PREPARE_SHARDS},
     };
     return check_bounds(hb, bounds, sizeof bounds / sizeof bounds[0]);
 }
@@ -69,6 +77,27 @@ static struct request_error check_topics(const struct worker_heartbeat *hb)
         RESPONSE_SPAN(request->topics[0]), RESPONSE_SPAN(request->topics[0]));
 }
 
+static struct request_error check_labels(const struct worker_heartbeat *hb)
+{
+    struct span list = hb->request->labels;
+    if (list.len == 0) {
+        return REQUEST_ERROR_NONE;
+    }
+    if (!label_list_is_legal(list)) {
+        return response_format_error(hb->req, KAFKA_INVALID_REQUEST, "A label has " LABEL_FORM ".");
+    }
+    struct span label;
+    while (label_list_next(&list, &label)) {
+        if (label_is_rack(label)) {
+            return response_format_error(
+                hb->req, KAFKA_INVALID_REQUEST,
+                "The label \"%.*s\" comes from the worker's rack. Set that instead.",
+                RESPONSE_SPAN(label));
+        }
+    }
+    return feature_check(hb->c, hb->req, FEATURE_LEVEL_PLACEMENT, "labels");
+}
+
 struct request_error worker_check_join(const struct worker_heartbeat *hb)
 {
     const struct worker_heartbeat_request *request = hb->request;
@@ -92,11 +121,15 @@ struct request_error worker_check_join(const struct worker_heartbeat *hb)
         {"The length of former_cluster", (int64_t)request->former_cluster.len, 0,
          LIMIT_FORMER_CLUSTER_BYTES},
         {"The length of the rack", (int64_t)request->rack.len, 0, LIMIT_RACK_ID_BYTES},
+        {"The total length of the labels", (int64_t)request->labels.len, 0, LIMIT_LABEL_LIST_BYTES},
         {"The capacity", request->capacity, 0, LIMIT_CAPACITY},
         {"release_timeout_ms", release_timeout_ms, 1, INT32_MAX},
         {"prepare_timeout_ms", request->prepare_timeout_ms, 0, LIMIT_PREPARE_MS},
     };
     struct request_error failure = check_bounds(hb, bounds, sizeof bounds / sizeof bounds[0]);
+    if (failure.error == KAFKA_NONE) {
+        failure = check_labels(hb);
+    }
     if (failure.error != KAFKA_NONE) {
         return failure;
     }

@@ -248,6 +248,7 @@ static bool propose_changes(struct worker_heartbeat *hb)
         report_loads(hb);
         report_failures(hb);
         worker_prepare_report(hb);
+        worker_standby_report(hb);
     }
 
     worker_reconcile(hb, &record);

@@ -97,6 +97,13 @@ void worker_prepare_report(const struct worker_heartbeat *hb);
 /* Writes the shards for `prepare`, at most LIMIT_PREPARE_SHARDS, and returns their number. */
 int32_t worker_prepare_list(const struct worker_heartbeat *hb, struct shard_id *ids);
 
+/* Stores the request's `standby_version` and `standby_ready`. */
+void worker_standby_report(const struct worker_heartbeat *hb);
+/* Whether the response has something for a standby, and so is due. */
+bool worker_standby_has_news(const struct worker_heartbeat *hb);
+/* Adds `standby` and `standby_positions` to the response. */
+void worker_standby_respond(const struct worker_heartbeat *hb);
+
 /* The time at which the long poll ends at the latest. */
 int64_t worker_poll_deadline_ms(const struct worker_heartbeat *hb);
 /* How long the heartbeat's write may linger; 0 if the response is due. Requires [has_written]. */
@@ -111,6 +118,9 @@ struct assignment_update {
     int32_t shards;
 };
 struct assignment_update worker_respond_update(const struct worker_heartbeat *hb);
+/* What a worker needs to load a shard that it does not own. */
+struct worker_prepare worker_response_position(const struct worker_heartbeat *hb,
+                                               struct shard_id id);
 void worker_response(struct worker_heartbeat *hb, struct assignment_update update);
 
 #endif

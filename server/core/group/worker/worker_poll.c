@@ -59,7 +59,7 @@ static int64_t due_of(const struct worker_heartbeat *hb, uint64_t version)
         return is_repeated ? hb->received_ms + LIMIT_RETELL_MS : hb->received_ms;
     }
 
-    int32_t wait_ms = longest_poll_ms(hb);
+    int32_t wait_ms = worker_standby_has_news(hb) ? 0 : longest_poll_ms(hb);
     if (hb->request->wait_ms >= 0) {
         wait_ms = min(wait_ms, hb->request->wait_ms);
     }

@@ -6,6 +6,7 @@
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/state/consumer/consumer_owners.h"
+#include "server/core/state/group/group_requirements.h"
 #include "server/core/state/topic/lineage.h"
 
 static struct range_set released_of(const struct worker_heartbeat *hb)
@@ -25,7 +26,8 @@ static struct range_set released_of(const struct worker_heartbeat *hb)
     return range_set_of_unsorted(hb->scratch, ranges, count);
 }
 
-/* Returns up to [max] of the [lacking] shards that no member holds. */
+/* Returns up to [max] of the [lacking] shards that no member holds. The target may be from before a
+ * change of their requirements, or from before the worker has restarted with other labels. */
 static struct range_set take_free(const struct worker_heartbeat *hb,
                                   const struct range_set *lacking,
                                   int64_t max)
@@ -34,18 +36,24 @@ static struct range_set take_free(const struct worker_heartbeat *hb,
     struct range_set taken = {0};
     const struct consumer_owners *owners = hb->group->consumer->owners;
     struct consumer_owners_cursor place = {0};
+    const struct topic *topic = NULL;
+    uint64_t missing_labels = 0;
     for (int32_t i = 0; i < lacking->count && max > 0; i++) {
         const struct range *range = &lacking->ranges[i];
         if (range->topic >= lost) {
             break; /* it may have the name of a deleted topic on which a worker still has a lease */
         }
-        const struct topic *topic = state_topic_by_id(hb->c->state, range->topic);
+        if (topic == NULL || topic->id != range->topic) {
+            topic = state_topic_by_id(hb->c->state, range->topic);
+            missing_labels = group_requirements_lacking(hb->group, hb->member, topic);
+        }
         for (int32_t p = range->first; p < range->first + range->count && max > 0; p++) {
             struct consumer_owners_interval held =
                 consumer_owners_from(owners, range->topic, p, &place);
             if (held.member != 0) {
                 p = held.end - 1; /* skips the adjacent shards of that owner */
-            } else if (!lineage_is_withheld(hb->group, topic, p)) {
+            } else if (!lineage_is_withheld(hb->group, topic, p) &&
+                       group_requirements_allow(topic, p, missing_labels)) {
                 range_set_push(&taken, hb->scratch, (struct range){range->topic, p, 1});
                 max--;
             }

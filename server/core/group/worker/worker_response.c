@@ -199,6 +199,13 @@ static struct span copy_owner_address(const struct worker_heartbeat *hb, struct 
     return arena_copy(hb->req->arena, consumer_worker_of(owner)->address);
 }
 
+struct worker_prepare worker_response_position(const struct worker_heartbeat *hb,
+                                               struct shard_id id)
+{
+    struct worker_offset item = offset_of(hb, id);
+    return (struct worker_prepare){item.shard, item.offset, item.text, copy_owner_address(hb, id)};
+}
+
 static void add_prepare(const struct worker_heartbeat *hb)
 {
     struct worker_heartbeat_response *response = hb->response;
@@ -207,9 +214,7 @@ static void add_prepare(const struct worker_heartbeat *hb)
     response->prepare = arena_alloc_raw(
         hb->req->arena, (size_t)response->prepare_count * sizeof *response->prepare);
     for (int32_t i = 0; i < response->prepare_count; i++) {
-        struct worker_offset item = offset_of(hb, ids[i]);
-        struct span address = copy_owner_address(hb, ids[i]);
-        response->prepare[i] = (struct worker_prepare){item.shard, item.offset, item.text, address};
+        response->prepare[i] = worker_response_position(hb, ids[i]);
     }
 }
 
@@ -250,6 +255,7 @@ void worker_response(struct worker_heartbeat *hb, struct assignment_update updat
     hb->release_count = (int32_t)min(revoking, LIMIT_HEARTBEAT_SHARDS);
     hb->assignment_hash = assignment_hash_of(hb->member);
     add_prepare(hb);
+    worker_standby_respond(hb);
     if (response->rejected_count > 0) {
         log_rejected(hb);
     }

@@ -41,6 +41,7 @@ static struct consumer_subscription subscription_of(struct arena *arena,
 {
     struct consumer_subscription subscription = {
         .rack_id = record->rack_id,
+        .labels = record->labels,
         .regex = span_is_empty(record->regex) ? SPAN_NULL : record->regex,
         .server_assignor = record->server_assignor,
         .topics_count = record->topics_count,

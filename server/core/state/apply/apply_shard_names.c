@@ -143,6 +143,29 @@ static bool update_shards(struct apply *apply,
     return has_changed;
 }
 
+static struct span requirement_at(const struct record_shards_named *record, int32_t i)
+{
+    return record->requirements_count == 0 ? SPAN_NULL : record->requirements[i].labels;
+}
+
+/* Returns how many of the shards that exist have changed. */
+static int32_t update_requirements(struct state *state,
+                                   struct topic *topic,
+                                   const struct record_shards_named *record)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < record->requirements_count; i++) {
+        int32_t partition = shard_names_find(topic, record->names[i]);
+        if (partition < 0 || !shard_names_exists(topic, partition)) {
+            continue;
+        }
+        if (shard_require_set(state, topic, partition, requirement_at(record, i))) {
+            count++;
+        }
+    }
+    return count;
+}
+
 /* Returns how many shards were new. */
 static int32_t create_shards(struct state *state,
                              struct topic *topic,
@@ -168,6 +191,7 @@ static int32_t create_shards(struct state *state,
         } else if (deleted >= 0) {
             shard_link_replace(state, topic, &children, deleted, partition);
         }
+        shard_require_set(state, topic, partition, requirement_at(record, i));
     }
     return count;
 }
@@ -227,21 +251,27 @@ static void unlink_if_names_were_taken(struct state *state,
     }
 }
 
+/* [topic] may be NULL. */
+static int16_t check_named(const struct topic *topic, const struct record_shards_named *record)
+{
+    if (record->weight > LIMIT_SHARD_WEIGHT) {
+        return KAFKA_INVALID_REQUEST;
+    }
+    if (record->is_conditional && record->if_version != topic_shards_version(topic)) {
+        return KAFKA_INVALID_UPDATE_VERSION;
+    }
+    if (!are_declarations_valid(topic, record)) {
+        return KAFKA_INVALID_REQUEST;
+    }
+    return shard_require_check(topic, record);
+}
+
 void apply_shards_named(struct apply *apply, const void *body)
 {
     const struct record_shards_named *record = body;
     struct state *state = apply->state;
-    if (record->weight > LIMIT_SHARD_WEIGHT) {
-        apply->result.error = KAFKA_INVALID_REQUEST;
-        return;
-    }
-    uint64_t version = topic_shards_version(state_topic(state, record->topic));
-    if (record->is_conditional && record->if_version != version) {
-        apply->result.error = KAFKA_INVALID_UPDATE_VERSION;
-        return;
-    }
-    if (!are_declarations_valid(state_topic(state, record->topic), record)) {
-        apply->result.error = KAFKA_INVALID_REQUEST;
+    apply->result.error = check_named(state_topic(state, record->topic), record);
+    if (apply->result.error != KAFKA_NONE) {
         return;
     }
     struct topic *topic = prepare(apply, record);
@@ -256,6 +286,7 @@ void apply_shards_named(struct apply *apply, const void *body)
     /* Updates come first, or a new shard could take the number of a deleted one that is listed
      * again. */
     bool has_updated = update_shards(apply, topic, record);
+    apply->result.requirements_changed = update_requirements(state, topic, record);
     apply->result.id = (uint64_t)create_shards(state, topic, record);
     bool has_new_relatives = apply->result.id > 0 || parents.has_adopted_child;
     if (has_new_relatives && may_have_late_parents(topic, record)) {
@@ -270,8 +301,13 @@ void apply_shards_named(struct apply *apply, const void *body)
     }
 
     state_touch_names(state, topic->id);
-    if (apply->result.id > 0 || has_updated) {
+    bool may_have_inherited = apply->result.late_links > 0 && topic->requirements != NULL;
+    bool has_new_requirements = apply->result.requirements_changed > 0 || may_have_inherited;
+    if (apply->result.id > 0 || has_updated || has_new_requirements) {
         state_raise_shards_version(state, topic);
+    }
+    if (has_new_requirements) {
+        shard_require_publish(state, topic);
     }
 }
 
@@ -470,6 +506,7 @@ static void free_shard(struct state *state, struct topic *topic, int32_t partiti
         label.former_name = shard_names_label(topic, partition).name;
     }
     shard_edit_label(state, topic, partition, label);
+    shard_require_set(state, topic, partition, SPAN_EMPTY);
 
     if (topic->lineage != NULL) {
         /* While it stays linked it is empty, and so counts as consumed although its offsets are

@@ -80,6 +80,9 @@ static void add_children(struct state *state,
             partition = shard_edit_create(state, topic, 0, names[i]);
         }
         shard_edit_set(state, topic, partition, child);
+        for (int32_t k = 0; k < record->shards_count; k++) {
+            shard_require_inherit(state, topic, partition, child.parents[k]);
+        }
     }
 }
 

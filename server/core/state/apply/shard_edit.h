@@ -37,6 +37,21 @@ bool shard_edit_relist(struct state *state, struct topic *topic, int32_t partiti
  * delay before its reuse: R26 (names). Does nothing unless the partition is vacant. */
 void shard_edit_update_reuse(struct state *state, struct topic *topic, int32_t partition);
 
+/* ---- shard_require.c ---- */
+
+/* KAFKA_NONE, or why the record's requirements cannot be applied. [topic] may be NULL. */
+int16_t shard_require_check(const struct topic *topic, const struct record_shards_named *record);
+/* Makes a shard require exactly the labels of a checked [list], unless that is null. Returns
+ * whether that is a change. */
+bool shard_require_set(struct state *state,
+                       struct topic *topic,
+                       int32_t partition,
+                       struct span list);
+/* Adds the requirements of [parent] to those of [child]. */
+void shard_require_inherit(struct state *state, struct topic *topic, int32_t child, int32_t parent);
+/* Makes the groups place the topic's shards again. Call it after state_raise_shards_version(). */
+void shard_require_publish(struct state *state, struct topic *topic);
+
 /* ---- shard_link.c ---- */
 
 /* Stores what is declared of a live shard, without linking it. */

@@ -43,9 +43,10 @@ static void remove_link(struct state *state, struct topic *topic, int32_t child,
     shard_edit_set(state, topic, child, shard);
 }
 
-/* Seals the parent of a new link. */
+/* Seals the parent of a new link, and passes its requirements on. */
 static void complete_link(struct state *state, struct topic *topic, int32_t child, int32_t parent)
 {
+    shard_require_inherit(state, topic, child, parent);
     struct shard sealed = *lineage_shard(topic, parent);
     if (sealed.state == SHARD_ACTIVE) {
         sealed.state = SHARD_SEALED;

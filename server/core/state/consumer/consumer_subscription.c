@@ -11,6 +11,7 @@ static uint64_t hash_of(const struct consumer_subscription *wanted)
 {
     uint64_t hash = hash_word(0, (uint64_t)wanted->topics_count);
     hash = intern_hash(hash, wanted->rack_id);
+    hash = intern_hash(hash, wanted->labels);
     hash = intern_hash(hash, wanted->regex);
     hash = intern_hash(hash, wanted->server_assignor);
     int32_t stride = 1 + wanted->topics_count / HASHED_NAMES;
@@ -22,7 +23,7 @@ static uint64_t hash_of(const struct consumer_subscription *wanted)
 
 static bool are_equal(const struct consumer_subscription *a, const struct consumer_subscription *b)
 {
-    if (!span_equal(a->rack_id, b->rack_id) ||
+    if (!span_equal(a->rack_id, b->rack_id) || !span_equal(a->labels, b->labels) ||
         !span_equal(a->server_assignor, b->server_assignor)) {
         return false;
     }
@@ -39,7 +40,8 @@ static bool are_equal(const struct consumer_subscription *a, const struct consum
 
 static struct consumer_subscription *copy_of(const struct consumer_subscription *from)
 {
-    size_t bytes = from->rack_id.len + from->regex.len + from->server_assignor.len;
+    size_t bytes =
+        from->rack_id.len + from->labels.len + from->regex.len + from->server_assignor.len;
     for (int32_t i = 0; i < from->topics_count; i++) {
         bytes += sizeof *from->topics + from->topics[i].len;
     }
@@ -55,6 +57,7 @@ static struct consumer_subscription *copy_of(const struct consumer_subscription 
         copy->topics[i] = memory_put(&at, from->topics[i]);
     }
     copy->rack_id = memory_put(&at, from->rack_id);
+    copy->labels = memory_put(&at, from->labels);
     copy->regex = memory_put(&at, from->regex);
     copy->server_assignor = memory_put(&at, from->server_assignor);
     return copy;

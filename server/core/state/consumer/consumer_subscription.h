@@ -9,6 +9,7 @@
 struct consumer_subscription {
     struct interned interned;
     struct span rack_id;         /* null: none */
+    struct span labels;          /* of a worker, without its rack: topic/label_list.h */
     struct span regex;           /* null: none; never empty */
     struct span server_assignor; /* null: none */
     struct span *topics;         /* names, sorted and unique */

@@ -52,6 +52,9 @@ static uint64_t hash_consumer(uint64_t hash, const struct consumer_member *consu
     for (int32_t i = 0; i < subscription->topics_count; i++) {
         hash = hash_span(hash, subscription->topics[i]);
     }
+    if (subscription->labels.len > 0) {
+        hash = hash_span(hash, subscription->labels);
+    }
     if (worker != NULL) {
         hash = hash_worker(hash, worker);
     }

@@ -12,7 +12,9 @@ enum feature_level {
     /* A group records from which other cluster its offsets came: state/group/group_origin.h. */
     FEATURE_LEVEL_ORIGIN = 2,
     /* A classic member keeps its epoch while its assignment stays: consumer_is_reconciled().
-     * A group records the owners of its shards: state/group/owner_history.h. */
+     * A group records the owners of its shards: state/group/owner_history.h.
+     * Shards require labels, and workers have them: state/topic/requirements.h.
+     * A group has the settings from GROUP_SETTING_STANDBYS on. */
     FEATURE_LEVEL_PLACEMENT = 3,
 };
 

@@ -173,6 +173,7 @@ static struct member *new_member(struct cow *cow,
 {
     struct consumer_subscription subscription = {
         .rack_id = row->rack_id,
+        .labels = row->labels,
         .regex = row->regex,
         .server_assignor = row->server_assignor,
         .topics = row->topics,

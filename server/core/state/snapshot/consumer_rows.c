@@ -54,6 +54,7 @@ struct snapshot_consumer_member consumer_member_row(const struct member *member,
     return (struct snapshot_consumer_member){
         .is_classic = consumer->is_classic,
         .rack_id = consumer->subscription->rack_id,
+        .labels = consumer->subscription->labels,
         .regex = consumer->subscription->regex,
         .server_assignor = consumer->subscription->server_assignor,
         .topics = consumer->subscription->topics,

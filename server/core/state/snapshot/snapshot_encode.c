@@ -10,6 +10,7 @@
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/core/state/snapshot/consumer_rows.h"
+#include "server/core/state/snapshot/requirement_rows.h"
 #include "server/core/state/snapshot/snapshot.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/topic/lineage.h"
@@ -147,6 +148,7 @@ static void put_topic(struct encoding *encoding, const struct topic *topic)
     }
     if (topic->labels != NULL) {
         fill_labels(encoding, topic, &row);
+        requirement_rows_fill(topic, &row, &encoding->arena);
     }
     put(encoding, SNAPSHOT_TOPIC, &row);
 }

@@ -9,6 +9,7 @@
 #include "server/core/state/kafka_cluster.h"
 #include "server/core/state/records/feature_level.h"
 #include "server/core/state/security/user_edit.h"
+#include "server/core/state/snapshot/requirement_rows.h"
 #include "server/core/state/snapshot/restore.h"
 #include "server/core/state/snapshot/snapshot.h"
 #include "server/core/state/state_edit.h"
@@ -221,6 +222,9 @@ static bool restore_topic(struct snapshot_reader *restore, const void *body)
     bool is_valid = restore_lineage(&state->cow, row, topic);
     if (is_valid) {
         is_valid = restore_labels(&state->cow, row, topic);
+    }
+    if (is_valid) {
+        is_valid = requirement_rows_restore(&state->cow, row, topic);
     }
 
     /* Even an invalid topic is added, so that it is freed with the state. */

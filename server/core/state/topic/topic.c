@@ -7,6 +7,7 @@
 #include "server/core/state/row_hash.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/topic/lineage.h"
+#include "server/core/state/topic/requirements.h"
 #include "server/core/state/topic/shard_labels.h"
 
 struct topic *topic_new(struct cow *cow,
@@ -37,6 +38,8 @@ struct topic *topic_copy(struct cow *cow, const struct topic *topic)
     copy->high_offsets = paged_copy(&topic->high_offsets);
     copy->lineage = lineage_copy(topic->lineage);
     copy->labels = shard_labels_copy(topic);
+    copy->requirements = requirements_copy(topic);
+    copy->requirements_version = topic->requirements_version;
     return copy;
 }
 
@@ -46,12 +49,14 @@ void topic_drop_version(struct cow *cow, struct topic *topic)
     paged_drop_version(cow, &topic->high_offsets, cow_epoch);
     lineage_drop_version(cow, topic->lineage, cow_epoch);
     cow_drop(cow, topic->labels, cow_epoch);
+    requirements_drop_version(cow, topic);
     cow_drop(cow, topic, cow_epoch);
 }
 
 void topic_drop(struct cow *cow, struct topic *topic)
 {
     shard_labels_drop(cow, topic);
+    requirements_drop_pages(cow, topic);
     paged_drop_pages(cow, &topic->high_offsets);
     if (topic->lineage != NULL) {
         paged_drop_pages(cow, &topic->lineage->shards);
@@ -77,6 +82,9 @@ uint64_t topic_head_hash(const struct topic *topic)
     hash = hash_word(hash, topic->version);
     hash = hash_word(hash, topic->shards_version);
     hash = hash_word(hash, (uint32_t)topic->partitions_count);
+    if (topic->requirements_version != 0) {
+        hash = hash_word(hash, topic->requirements_version);
+    }
     return hash_end(hash);
 }
 
@@ -85,6 +93,9 @@ uint64_t topic_hash(const struct topic *topic)
     uint64_t hash = topic_head_hash(topic);
     if (topic->labels != NULL) {
         hash += topic->labels->hash;
+    }
+    if (topic->requirements != NULL) {
+        hash += topic->requirements->hash;
     }
 
     /* A high offset of 0 adds nothing, so pages that are not allocated can be skipped. */

@@ -10,6 +10,7 @@
 #include "server/core/containers/paged.h"
 
 struct lineage;
+struct requirements;
 struct shard_labels;
 
 /* Topics are copy-on-write, so a pointer is valid only until the next apply. */
@@ -33,7 +34,10 @@ struct topic {
     /* topic/lineage.h; NULL: no partition was ever split, merged or sealed, or had its end
      * reported. */
     struct lineage *lineage;
-    struct shard_labels *labels; /* topic/shard_names.h; NULL: it is a numbered topic */
+    struct shard_labels *labels;       /* topic/shard_names.h; NULL: it is a numbered topic */
+    struct requirements *requirements; /* topic/requirements.h; NULL: no shard has any */
+    /* The shards_version at which an existing shard's requirements last changed; 0: never. */
+    uint64_t requirements_version;
     /* The topic is stored in Kafka, which determines its uuid and partitions (kafka_cluster.h). */
     bool is_upstream;
 

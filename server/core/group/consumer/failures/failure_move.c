@@ -8,6 +8,7 @@
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/request/state_quota.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/group_requirements.h"
 #include "server/core/state/topic/shard_names.h"
 
 /* A move takes at most 1/n of a worker's shards if n others can take them, up to this n. */
@@ -84,7 +85,11 @@ static bool can_take(const struct coordinator *c,
     if (member == move->from || !is_present_worker) {
         return false;
     }
-    return room_of(c, group, member) > 0 && consumer_subscribes_by_name(member, move->topic->name);
+    if (room_of(c, group, member) <= 0 || !consumer_subscribes_by_name(member, move->topic->name)) {
+        return false;
+    }
+    uint64_t lacking = group_requirements_lacking(group, member, move->topic);
+    return group_requirements_allow(move->topic, move->first->report.partition, lacking);
 }
 
 /* The search starts at another member in each epoch, so that ties do not exclude any. */
@@ -158,6 +163,7 @@ static struct range_set take_shards(struct coordinator *c,
     const struct sorted_array *shards = &runtime->consumer->failures.shards;
     struct range *ranges = arena_alloc_raw(&c->effects.arena, shards->count * sizeof *ranges);
     int32_t recency_max = recency(move->first, move->to);
+    uint64_t lacking = group_requirements_lacking(runtime->slot->committed, move->to, move->topic);
     int32_t count = 0;
     uint64_t at = 0;
     ranges[count++] = take(c, runtime, move, move->first);
@@ -170,7 +176,9 @@ static struct range_set take_shards(struct coordinator *c,
             continue;
         }
         /* The destination was chosen for the first shard. This one may just have failed there. */
-        bool suits_destination = recency(shard, move->to) <= recency_max;
+        bool suits_destination =
+            recency(shard, move->to) <= recency_max &&
+            group_requirements_allow(move->topic, shard->report.partition, lacking);
         if (suits_destination && source_of(c, runtime->slot, shard) == move->from) {
             ranges[count++] = take(c, runtime, move, shard);
         }
@@ -235,6 +243,7 @@ static void on_moved(struct coordinator *c,
 {
     (void)outcome;
     consumer_runtime_count_epoch(c, runtime, CAUSE_FAILURE);
+    standbys_request(c, runtime); /* the new owner may have been the standby */
     wait_wake_all(c, runtime);
     runtime_mark_dirty(c, runtime);
 }

@@ -512,11 +512,13 @@ void strikes_withhold(const struct strikes *strikes, struct job *job)
         return;
     }
     struct assignable_shards *assignable = &job->subscriptions->assignable;
+    size_t size = (size_t)job->input.topic_count * sizeof *assignable->topics;
+    struct assignor_topic *before = arena_alloc_raw(&job->arena, size);
+    memcpy(before, assignable->topics, size);
+    job->without_backoffs = before;
     /* For `range`, placement must tell these shards from consumed ones. */
     if (job->assignor == ASSIGNOR_RANGE && assignable->resumed == NULL) {
-        size_t size = (size_t)job->input.topic_count * sizeof *assignable->topics;
-        assignable->resumed = arena_alloc_raw(&job->arena, size);
-        memcpy(assignable->resumed, assignable->topics, size);
+        assignable->resumed = before;
     }
 
     uint64_t at = 0;

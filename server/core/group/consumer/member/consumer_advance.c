@@ -14,6 +14,7 @@
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/state/consumer/consumer_owners.h"
+#include "server/core/state/group/group_requirements.h"
 #include "server/core/state/topic/lineage.h"
 
 /* ---- Reconciliation ---- */
@@ -30,7 +31,19 @@ struct search {
     bool is_full;
     size_t place; /* state_topic_in_order() */
     struct consumer_owners_cursor owners_place;
+    uint64_t lacking_topic; /* the topic of [lacking]; 0: none yet */
+    uint64_t lacking;       /* group_requirements_lacking() */
 };
+
+/* The target may be from before a change of the shard's requirements, or of the member's rack. */
+static bool qualifies(struct search *search, const struct topic *topic, int32_t partition)
+{
+    if (search->lacking_topic != topic->id) {
+        search->lacking_topic = topic->id;
+        search->lacking = group_requirements_lacking(search->group, search->member, topic);
+    }
+    return group_requirements_allow(topic, partition, search->lacking);
+}
 
 static bool is_free(void *ctx, uint64_t id, int32_t partition, int32_t *end)
 {
@@ -71,6 +84,12 @@ static bool is_free(void *ctx, uint64_t id, int32_t partition, int32_t *end)
     /* Since the target was computed, a shard may have been deleted or finished, or its parent
      * reopened. */
     const struct topic *topic = state_topic_in_order(c->state, id, &search->place);
+    if (topic->requirements != NULL) {
+        *end = partition + 1;
+        if (!qualifies(search, topic, partition)) {
+            return false;
+        }
+    }
     int32_t withheld = lineage_first_withheld(search->group, topic, partition, *end);
     bool is_assignable = withheld > partition;
     *end = is_assignable ? withheld : partition + 1;

@@ -180,7 +180,7 @@ static bool check_unchanged(struct coordinator *c,
     }
 
     enum consumer_member_change change =
-        consumer_member_compare(req, runtime->slot->committed, member, &record);
+        consumer_member_compare(c->state, req, runtime->slot->committed, member, &record);
     if (change == MEMBER_SAME) {
         return true;
     }

@@ -184,7 +184,7 @@ static void rejoin(struct coordinator *c,
     struct member_session *session = session_of(runtime, old);
     bool is_replacement = !span_equal(old->member_id, record->member_id);
     enum consumer_member_change change =
-        consumer_member_compare(req, runtime->slot->committed, old, record);
+        consumer_member_compare(c->state, req, runtime->slot->committed, old, record);
     bool bumps_epoch = change == MEMBER_SUBSCRIBES || !old->consumer->is_away;
     if (consumer_member_is_too_large(c, runtime, req, old, record)) {
         return;
@@ -248,7 +248,8 @@ static void continue_join(struct coordinator *c, struct group_runtime *runtime, 
 }
 
 /* Whether the join asks for exactly the member that exists. */
-static bool is_repetition(struct request *req,
+static bool is_repetition(const struct coordinator *c,
+                          struct request *req,
                           const struct group *group,
                           const struct member *old,
                           struct record_consumer_member *record)
@@ -256,7 +257,7 @@ static bool is_repetition(struct request *req,
     if (!span_equal(old->member_id, record->member_id)) {
         return false;
     }
-    return consumer_member_compare(req, group, old, record) == MEMBER_SAME;
+    return consumer_member_compare(c->state, req, group, old, record) == MEMBER_SAME;
 }
 
 /* Handles a join with the member id or the instance id of [old]. It may come from a client that
@@ -282,11 +283,11 @@ static void join_known(struct coordinator *c,
     }
 
     bool predates_incarnation = old->consumer->epoch != 0 && req->sequence < progress->created;
-    if (predates_incarnation && is_repetition(req, group, old, record)) {
+    if (predates_incarnation && is_repetition(c, req, group, old, record)) {
         /* A newer join has created the current incarnation. Another one would fence the client. */
         consumer_session_touch(c, session, old);
         consumer_response(c, req, group, old, /*has_assignment=*/true);
-    } else if (is_unassigned(old) && is_repetition(req, group, old, record)) {
+    } else if (is_unassigned(old) && is_repetition(c, req, group, old, record)) {
         /* A retry of a join that was committed but got no response. There is nothing to fence, and
          * a bump for each retry would make the target that it waits for stale again. */
         req->done |= STEP_JOINED;

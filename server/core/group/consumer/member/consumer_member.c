@@ -14,6 +14,7 @@
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/group_requirements.h"
 
 struct span consumer_member_id(struct request *req)
 {
@@ -124,7 +125,8 @@ static bool regex_matters(const struct group *group,
     return pattern != NULL && pattern->is_resolved;
 }
 
-enum consumer_member_change consumer_member_compare(struct request *req,
+enum consumer_member_change consumer_member_compare(const struct state *state,
+                                                    struct request *req,
                                                     const struct group *group,
                                                     const struct member *member,
                                                     struct record_consumer_member *record)
@@ -142,7 +144,12 @@ enum consumer_member_change consumer_member_compare(struct request *req,
         return MEMBER_SUBSCRIBES;
     }
 
-    if (!span_equal(had->regex, record->regex) || !span_equal(had->rack_id, record->rack_id)) {
+    bool has_other_rack = !span_equal(had->rack_id, record->rack_id);
+    if (has_other_rack && group_requirements_name_racks(state, group, member)) {
+        return MEMBER_SUBSCRIBES; /* it qualifies for other shards */
+    }
+
+    if (!span_equal(had->regex, record->regex) || has_other_rack) {
         return MEMBER_OTHER;
     }
     bool is_same_client = span_compare(member->client_id, record->client_id) == 0 &&

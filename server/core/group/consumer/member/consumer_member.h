@@ -21,7 +21,8 @@ enum consumer_member_change {
     MEMBER_SUBSCRIBES, /* the subscription changed, which bumps the group epoch */
 };
 /* Also sorts the record's topics. */
-enum consumer_member_change consumer_member_compare(struct request *req,
+enum consumer_member_change consumer_member_compare(const struct state *state,
+                                                    struct request *req,
                                                     const struct group *group,
                                                     const struct member *member,
                                                     struct record_consumer_member *record);

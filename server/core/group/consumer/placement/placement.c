@@ -5,6 +5,7 @@
 #include "server/core/group/consumer/failures/failure_move.h"
 #include "server/core/group/consumer/member/long_poll.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
+#include "server/core/group/consumer/subscription/job_subscriptions.h"
 #include "server/core/group/consumer/target/target.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/group_seek.h"
@@ -120,6 +121,7 @@ static struct placement_plan *list_members(const struct coordinator *c, const st
         struct plan_member *entry = &plan->members[i];
         *entry = plan_identify(group->members[i]);
         entry->is_away = group->members[i]->consumer->is_away;
+        entry->capacity = job_capacity(group->members[i]);
         entry->joined_ms = c->now_ms;
         entry->was_retained = group_policy_retains(group, group->members[i]);
         entry->old_former = copy_ranges(plan, consumer_former_of(group->members[i]));
@@ -255,7 +257,8 @@ void placement_init(struct coordinator *c, struct group_runtime *runtime)
 /* Whether the group's policy has a setting or a rule that placement implements. */
 static bool has_controls(const struct group *group)
 {
-    if (delay_of(group) > 0 || placement_max_shards(group) != INT32_MAX) {
+    if (delay_of(group) > 0 || placement_max_shards(group) != INT32_MAX ||
+        standbys_wanted(group) > 0) {
         return true;
     }
     int32_t rules_count = group_policy_rules(group, POLICY_PAUSE).count +
@@ -299,7 +302,7 @@ static bool is_needed(const struct state *state,
     if (group_routes_is_leaving(state, group->name)) {
         return true;
     }
-    if (has_controls(group)) {
+    if (has_controls(group) || job->subscriptions->assignable.has_requirements) {
         return true;
     }
 
@@ -375,6 +378,21 @@ static void copy_readiness(const struct group_runtime *runtime, struct placement
     }
 }
 
+static void copy_labels(const struct group *group, struct job *job)
+{
+    if (!job->subscriptions->assignable.has_requirements && standbys_wanted(group) == 0) {
+        return;
+    }
+    struct placement_labels *labels =
+        arena_alloc_raw(&job->arena, (size_t)group->members_count * sizeof *labels);
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct consumer_subscription *has = group->members[i]->consumer->subscription;
+        labels[i] = (struct placement_labels){arena_copy(&job->arena, has->labels),
+                                              arena_copy(&job->arena, has->rack_id)};
+    }
+    job->placement->labels = labels;
+}
+
 void placement_prepare(struct coordinator *c, struct group_runtime *runtime, struct job *job)
 {
     const struct group *group = runtime->slot->committed;
@@ -400,10 +418,12 @@ void placement_prepare(struct coordinator *c, struct group_runtime *runtime, str
     job->placement->now_ms = c->now_ms;
     job->placement->delay_ms = delay_of(group);
     job->placement->max_shards = placement_max_shards(group);
+    copy_labels(group, job);
     copy_pins(group, job);
     copy_sought(group, job);
     copy_seek_pauses(group, job);
     copy_readiness(runtime, job->plan);
+    standbys_prepare(c, runtime, job);
     failure_move_mark_ejected(runtime, job->plan);
     strikes_list_suspects(runtime, job);
 }
@@ -438,6 +458,7 @@ void placement_on_target_applied(struct coordinator *c, struct group_runtime *ru
 {
     struct placement_plan *plan = runtime->consumer->placement.proposed;
     runtime->consumer->placement.proposed = NULL;
+    standbys_install(c, runtime, plan);
     install(c, runtime, plan);
     wake_affected_workers(c, runtime);
 }

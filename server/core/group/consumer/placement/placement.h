@@ -1,6 +1,6 @@
-/* Applies a group's rebalance delay, drains, pins, pauses, reservations and max_shards to its
- * target assignment (docs/guides/deploys.md). This is the part in the event loop; placement_steps.h
- * has the rules.
+/* Applies a group's rebalance delay, drains, pins, pauses, reservations, requirements, standbys and
+ * max_shards to its target assignment (docs/guides/deploys.md). This is the part in the event loop;
+ * placement_steps.h has the rules.
  *
  * Placement only chooses targets, so it cannot give a shard two owners. A new leader derives the
  * plan from the target. A group that uses none of these features has no plan. */

@@ -16,7 +16,7 @@ static bool can_follow_pin(const struct placement_run *run,
     if (run->members[member].is_away && shard->target != member) {
         return false;
     }
-    return placement_subscribes(run, member, shard->topic);
+    return placement_may_own(run, member, shard);
 }
 
 /* Step 5. Plans each pinned shard for its member, even for a spare. If the pin cannot be followed,
@@ -45,6 +45,7 @@ static void prepare_input(struct placement_run *run)
     placement_include_sought(run);
     placement_resume_moves(run);
     placement_choose_roles(run);
+    placement_take_over(run);
 
     /* Pins come before the other two, because a pinned shard is neither a substitute nor a suspect.
      * Those also need the roles, since they consider only active members. */
@@ -94,22 +95,44 @@ static bool is_offered(const struct placement_run *run, const struct placed_shar
     return !shard->is_withheld || shard->is_suspended;
 }
 
-/* Returns the job's topics, in which every shard is withheld that is not offered. */
+/* A kind with requirements, as a topic of its own. */
+static struct assignor_topic topic_of_kind(const struct placement_run *run, int32_t kind)
+{
+    int32_t count = run->kind_start[kind + 1] - run->kind_start[kind];
+    const struct assignor_topic *whole =
+        &run->job->input.topics[placement_numbered(run, kind, 0)->topic];
+    if (whole->weights == NULL) {
+        return (struct assignor_topic){.partition_count = count};
+    }
+
+    int32_t *weights = placement_ints(run, count, 0);
+    uint64_t *pinned = arena_alloc(run->scratch, ((size_t)count + 63) / 64 * sizeof *pinned);
+    for (int32_t i = 0; i < count; i++) {
+        int32_t p = placement_numbered(run, kind, i)->partition;
+        weights[i] = whole->weights[p];
+        pinned[i / 64] |= (whole->pinned[p / 64] >> (p % 64) & 1) << (i % 64);
+    }
+    return (struct assignor_topic){.partition_count = count, .weights = weights, .pinned = pinned};
+}
+
+/* Returns a topic for each kind, in which every shard is withheld that is not offered. */
 static struct assignor_topic *offered_topics(const struct placement_run *run)
 {
     const struct assignor_input *input = &run->job->input;
     struct assignor_topic *topics =
-        arena_alloc(run->scratch, (size_t)input->topic_count * sizeof *topics);
-    for (int32_t t = 0; t < input->topic_count; t++) {
-        topics[t] = input->topics[t];
-        topics[t].withheld = NULL;
+        arena_alloc(run->scratch, (size_t)run->kinds_count * sizeof *topics);
+    for (int32_t kind = 0; kind < run->kinds_count; kind++) {
+        struct assignor_topic *topic = &topics[kind];
+        *topic = kind < input->topic_count ? input->topics[kind] : topic_of_kind(run, kind);
+        topic->withheld = NULL;
 
-        size_t words = ((size_t)topics[t].partition_count + 63) / 64;
+        size_t words = ((size_t)topic->partition_count + 63) / 64;
         uint64_t *bits = arena_alloc(run->scratch, words * sizeof *bits);
-        for (int32_t p = 0; p < topics[t].partition_count; p++) {
-            if (!is_offered(run, &run->shards[run->first[t] + p])) {
-                bits[p / 64] |= UINT64_C(1) << (p % 64);
-                topics[t].withheld = bits;
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            const struct placed_shard *shard = placement_numbered(run, kind, i);
+            if (shard->kind != kind || !is_offered(run, shard)) {
+                bits[i / 64] |= UINT64_C(1) << (i % 64);
+                topic->withheld = bits;
             }
         }
     }
@@ -133,6 +156,7 @@ static struct offered_members offered_members(const struct placement_run *run)
     for (int32_t i = 0; i < run->members_count; i++) {
         if (plan_is_active_and_present(&run->members[i]) && !placement_is_passed_over(run, i)) {
             members[count] = run->job->input.members[i];
+            members[count].subscription = run->class_of[i];
             members[count].current = current[i].ranges;
             members[count].current_count = current[i].range_count;
             indices[count] = i;
@@ -149,7 +173,7 @@ static void plan_assignment(const struct placement_run *run,
     for (int32_t i = 0; i < assignment->range_count; i++) {
         struct assignor_range range = assignment->ranges[i];
         for (int32_t p = range.first; p < range.first + range.count; p++) {
-            struct placed_shard *shard = &run->shards[run->first[range.topic] + p];
+            struct placed_shard *shard = placement_numbered(run, range.topic, p);
             shard->planned = shard->is_withheld ? NO_MEMBER : member;
         }
     }
@@ -169,6 +193,9 @@ static struct assignor_result assign_active(const struct placement_run *run)
 
     struct assignor_input input = run->job->input;
     input.topics = offered_topics(run);
+    input.topic_count = run->kinds_count;
+    input.subscriptions = run->classes;
+    input.subscription_count = run->classes_count;
     struct offered_members offered = offered_members(run);
     input.members = offered.members;
     input.member_count = offered.count;
@@ -257,7 +284,7 @@ static void ensure_valid_owners(const struct placement_run *run)
 
         const struct plan_member *owner = &run->members[shard->planned];
         ensure(!shard->is_withheld);
-        ensure(placement_subscribes(run, shard->planned, shard->topic));
+        ensure(placement_may_own(run, shard->planned, shard));
         if (owner->is_away) {
             ensure(shard->planned == shard->target);
         }
@@ -293,17 +320,35 @@ static int32_t count_moves(const struct placement_run *run, int32_t moves_max)
     return moves;
 }
 
-struct assignor_result placement_assign(const struct job *job, struct arena *scratch)
+static struct placement_run run_of(const struct job *job, struct arena *scratch)
 {
     ensure(job->placement != NULL && job->plan != NULL);
     ensure(job->previous_plan != NULL);
-    struct placement_run run = {
+    return (struct placement_run){
         .job = job,
         .members = job->plan->members,
         .members_count = job->plan->members_count,
         .scratch = scratch,
     };
+}
 
+void placement_assign_standbys(const struct job *job, struct arena *scratch)
+{
+    struct placement_run run = run_of(job, scratch);
+    placement_list_shards(&run);
+    placement_resume_moves(&run);
+    placement_choose_roles(&run);
+    for (int32_t i = 0; i < run.shards_count; i++) {
+        struct placed_shard *shard = &run.shards[i];
+        shard->planned = shard->is_withheld ? NO_MEMBER : shard->current;
+    }
+    write_planned_shards(&run);
+    placement_choose_standbys(&run);
+}
+
+struct assignor_result placement_assign(const struct job *job, struct arena *scratch)
+{
+    struct placement_run run = run_of(job, scratch);
     prepare_input(&run);
     struct assignor_result result = choose_owners(&run);
     ensure_valid_owners(&run);
@@ -321,6 +366,7 @@ struct assignor_result placement_assign(const struct job *job, struct arena *scr
 
     /* A trial writes no target. It shows the final owners, regardless of any warm-up. */
     if (!job->is_trial) {
+        placement_choose_standbys(&run);
         placement_defer_moves(&run);
     }
     result.assignments = placement_collect_planned(&run);

@@ -18,12 +18,6 @@
 #include "server/core/assignor/tournament.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
 
-static struct assignor_subscription subscription_of(const struct placement_run *run, int32_t member)
-{
-    const struct assignor_input *input = &run->job->input;
-    return input->subscriptions[input->members[member].subscription];
-}
-
 /* ---- Young members ---- */
 
 static void raise_ages(struct placement_ages *ages, int32_t uptime_ms, int32_t worked_ms)
@@ -32,30 +26,28 @@ static void raise_ages(struct placement_ages *ages, int32_t uptime_ms, int32_t w
     ages->worked_ms = max(ages->worked_ms, worked_ms);
 }
 
-/* Returns the highest ages among the active subscribers of each topic. Going through the
- * subscriptions avoids visiting every topic for every member. */
+/* Returns the highest ages among the active members that may own each kind. Going through the
+ * classes avoids visiting every kind for every member. */
 static struct placement_ages *highest_ages(const struct placement_run *run)
 {
-    const struct assignor_input *input = &run->job->input;
-    struct placement_ages *by_subscription =
-        arena_alloc(run->scratch, (size_t)input->subscription_count * sizeof *by_subscription);
+    struct placement_ages *by_class =
+        arena_alloc(run->scratch, (size_t)run->classes_count * sizeof *by_class);
     for (int32_t i = 0; i < run->members_count; i++) {
         if (plan_is_active_and_present(&run->members[i])) {
-            raise_ages(&by_subscription[input->members[i].subscription], run->members[i].uptime_ms,
+            raise_ages(&by_class[run->class_of[i]], run->members[i].uptime_ms,
                        run->members[i].worked_ms);
         }
     }
 
-    struct placement_ages *by_topic =
-        arena_alloc(run->scratch, (size_t)input->topic_count * sizeof *by_topic);
-    for (int32_t i = 0; i < input->subscription_count; i++) {
-        struct assignor_subscription subscription = input->subscriptions[i];
-        for (int32_t k = 0; k < subscription.topic_count; k++) {
-            raise_ages(&by_topic[subscription.topics[k]], by_subscription[i].uptime_ms,
-                       by_subscription[i].worked_ms);
+    struct placement_ages *by_kind =
+        arena_alloc(run->scratch, (size_t)run->kinds_count * sizeof *by_kind);
+    for (int32_t i = 0; i < run->classes_count; i++) {
+        struct assignor_subscription kinds = run->classes[i];
+        for (int32_t k = 0; k < kinds.topic_count; k++) {
+            raise_ages(&by_kind[kinds.topics[k]], by_class[i].uptime_ms, by_class[i].worked_ms);
         }
     }
-    return by_topic;
+    return by_kind;
 }
 
 /* The margin keeps members that have started together, as after an outage, from being told apart.
@@ -65,19 +57,19 @@ static bool is_much_younger(int32_t age_ms, int32_t other_ms)
     return 2 * age_ms + LIMIT_CRASH_YOUNG_MARGIN_MS < other_ms;
 }
 
-static bool is_young(const struct placement_run *run, int32_t age_ms, int32_t topic)
+static bool is_young(const struct placement_run *run, int32_t age_ms, int32_t kind)
 {
-    return is_much_younger(age_ms, run->highest_ages[topic].uptime_ms);
+    return is_much_younger(age_ms, run->highest_ages[kind].uptime_ms);
 }
 
-/* Whether another subscriber of the topic is a better owner for a suspect. */
-static bool has_better_peer(const struct placement_run *run, int32_t member, int32_t topic)
+/* Whether another member that may own the kind is a better owner for a suspect. */
+static bool has_better_peer(const struct placement_run *run, int32_t member, int32_t kind)
 {
-    if (is_young(run, run->members[member].uptime_ms, topic)) {
+    if (is_young(run, run->members[member].uptime_ms, kind)) {
         return true;
     }
-    bool is_untried = is_young(run, run->members[member].worked_ms, topic);
-    bool has_tried_peer = !is_young(run, run->highest_ages[topic].worked_ms, topic);
+    bool is_untried = is_young(run, run->members[member].worked_ms, kind);
+    bool has_tried_peer = !is_young(run, run->highest_ages[kind].worked_ms, kind);
     return is_untried && has_tried_peer;
 }
 
@@ -96,7 +88,7 @@ void placement_mark_suspects(struct placement_run *run)
             continue;
         }
         shard->is_suspect = true;
-        if (is_young(run, suspect.owner_worked_ms, suspect.topic)) {
+        if (is_young(run, suspect.owner_worked_ms, shard->kind)) {
             shard->avoids_young = true;
             run->passes_over_young = run->job->assignor == ASSIGNOR_RANGE;
             run->crashed_worked_ms = max(run->crashed_worked_ms, suspect.owner_worked_ms);
@@ -115,10 +107,10 @@ bool placement_is_passed_over(const struct placement_run *run, int32_t member)
         return false;
     }
 
-    /* The best subscriber of each topic remains, so every shard still gets an owner. */
-    struct assignor_subscription subscription = subscription_of(run, member);
-    for (int32_t i = 0; i < subscription.topic_count; i++) {
-        if (!has_better_peer(run, member, subscription.topics[i])) {
+    /* The best member for each kind remains, so every shard still gets an owner. */
+    struct assignor_subscription kinds = run->classes[run->class_of[member]];
+    for (int32_t i = 0; i < kinds.topic_count; i++) {
+        if (!has_better_peer(run, member, kinds.topics[i])) {
             return false;
         }
     }
@@ -129,16 +121,16 @@ bool placement_is_passed_over(const struct placement_run *run, int32_t member)
 
 enum avoided { AVOID_EJECTED, AVOID_YOUNG, AVOID_UNTRIED, AVOID_SUSPECTS };
 
-/* The members that may take the redirected shards of one topic. */
+/* The members that may take the redirected shards of one kind. */
 struct takers {
     const struct placement_run *run;
     enum avoided avoided;
-    int32_t topic;           /* -1: none yet */
-    int32_t highest_age_ms;  /* the highest age_of() among the candidates for [topic] */
+    int32_t kind;            /* -1: none yet */
+    int32_t highest_age_ms;  /* the highest age_of() among the candidates for [kind] */
     int32_t *room;           /* per member: how many more shards it may have */
     int32_t *shards;         /* per member: how many are planned for it */
     int32_t *suspects;       /* per member: how many of those are suspects */
-    struct tournament loads; /* of the members that can take a shard of [topic] */
+    struct tournament loads; /* of the members that can take a shard of [kind] */
 };
 
 /* Adds the shard to the counts of its planned owner, or removes it if [change] is -1. */
@@ -154,7 +146,7 @@ static struct takers takers_new(const struct placement_run *run, enum avoided av
 {
     struct takers takers = {.run = run,
                             .avoided = avoided,
-                            .topic = -1,
+                            .kind = -1,
                             .room = placement_rooms(run),
                             .shards = placement_ints(run, run->members_count, 0),
                             .suspects = placement_ints(run, run->members_count, 0)};
@@ -202,7 +194,7 @@ static bool is_candidate(const struct takers *takers, int32_t member)
     if (!has_room(takers, member) || run->members[member].is_ejected) {
         return false;
     }
-    return placement_subscribes(run, member, takers->topic);
+    return placement_may_own_kind(run, member, takers->kind);
 }
 
 /* A member's load is the number of its shards, with one more, divided by its capacity. */
@@ -216,10 +208,10 @@ static void update_load(struct takers *takers, int32_t member)
     tournament_set(&takers->loads, member, load);
 }
 
-/* Finds the takers among the topic's candidates. O(members). */
-static void find_takers(struct takers *takers, int32_t topic)
+/* Finds the takers among the kind's candidates. O(members). */
+static void find_takers(struct takers *takers, int32_t kind)
 {
-    takers->topic = topic;
+    takers->kind = kind;
     takers->highest_age_ms = 0;
     for (int32_t i = 0; i < takers->run->members_count; i++) {
         if (is_candidate(takers, i)) {
@@ -231,10 +223,10 @@ static void find_takers(struct takers *takers, int32_t topic)
     }
 }
 
-static void select_topic(struct takers *takers, int32_t topic)
+static void select_kind(struct takers *takers, int32_t kind)
 {
-    if (takers->topic != topic) {
-        find_takers(takers, topic);
+    if (takers->kind != kind) {
+        find_takers(takers, kind);
     }
 }
 
@@ -247,9 +239,9 @@ static int32_t least_loaded(struct takers *takers)
  * [owner] may be NO_MEMBER. Returns false if nobody can take it. */
 static bool redirect(struct takers *takers, struct placed_shard *shard, int32_t owner)
 {
-    select_topic(takers, shard->topic);
+    select_kind(takers, shard->kind);
     int32_t to = owner;
-    if (!has_room(takers, owner)) {
+    if (!has_room(takers, owner) || !placement_may_own(takers->run, owner, shard)) {
         to = least_loaded(takers);
     }
     if (to == NO_MEMBER) {
@@ -277,7 +269,7 @@ void placement_avoid_ejected(const struct placement_run *run)
 
     struct takers takers = takers_new(run, AVOID_EJECTED);
     for (int32_t i = 0; i < run->shards_count; i++) {
-        struct placed_shard *shard = &run->shards[i];
+        struct placed_shard *shard = &run->shards[run->by_kind[i]];
         bool is_moving = shard->planned != NO_MEMBER && shard->planned != shard->current;
         if (!is_moving || shard->is_pinned) {
             continue;
@@ -293,7 +285,7 @@ static void separate_suspects(const struct placement_run *run)
 {
     struct takers takers = takers_new(run, AVOID_SUSPECTS);
     for (int32_t i = 0; i < run->shards_count; i++) {
-        struct placed_shard *shard = &run->shards[i];
+        struct placed_shard *shard = &run->shards[run->by_kind[i]];
         if (!placement_gets_new_owner(shard) || !shard->is_suspect) {
             continue;
         }
@@ -315,15 +307,15 @@ static void avoid_young(const struct placement_run *run, enum avoided avoided)
 {
     struct takers takers = takers_new(run, avoided);
     for (int32_t i = 0; i < run->shards_count; i++) {
-        struct placed_shard *shard = &run->shards[i];
+        struct placed_shard *shard = &run->shards[run->by_kind[i]];
         if (!placement_gets_new_owner(shard) || !shard->avoids_young) {
             continue;
         }
-        select_topic(&takers, shard->topic);
+        select_kind(&takers, shard->kind);
         /* When the oldest members are full, the next oldest take their place. The highest age more
          * than halves each time, so this is rare. It is 0 when no candidate is left. */
         if (takers.highest_age_ms > 0 && least_loaded(&takers) == NO_MEMBER) {
-            find_takers(&takers, shard->topic);
+            find_takers(&takers, shard->kind);
         }
         if (!is_avoided(&takers, shard->planned)) {
             continue;

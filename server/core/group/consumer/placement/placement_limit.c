@@ -8,14 +8,14 @@
 struct allocation {
     const struct placement_run *run;
     int32_t *room;   /* per member: how many more shards it may get */
-    int32_t *cursor; /* per topic: no earlier subscriber has room */
+    int32_t *cursor; /* per kind: no earlier member that may own it has room */
 };
 
 /* No member has room at first. */
 static struct allocation allocation_new(const struct placement_run *run)
 {
     return (struct allocation){run, placement_ints(run, run->members_count, 0),
-                               placement_ints(run, run->job->input.topic_count, 0)};
+                               placement_ints(run, run->kinds_count, 0)};
 }
 
 /* Plans the shard for the member, if that has room. One that is away gets no new shard. */
@@ -27,21 +27,24 @@ static bool give(const struct allocation *allocation, struct placed_shard *shard
     if (allocation->run->members[member].is_away && shard->target != member) {
         return false;
     }
+    if (placement_has_requirements(shard) && !placement_may_own(allocation->run, member, shard)) {
+        return false; /* it is the owner from before a change of the requirements */
+    }
     allocation->room[member]--;
     shard->planned = member;
     return true;
 }
 
-/* Plans the shard for the first present subscriber that has room. Room never grows, so the search
- * continues where the last one for this topic has ended. */
+/* Plans the shard for the first present member that may own it and has room. Room never grows, so
+ * the search continues where the last one for this kind has ended. */
 static bool give_to_any(const struct allocation *allocation, struct placed_shard *shard)
 {
     const struct placement_run *run = allocation->run;
-    int32_t *cursor = &allocation->cursor[shard->topic];
+    int32_t *cursor = &allocation->cursor[shard->kind];
     while (*cursor < run->members_count) {
         int32_t member = *cursor;
         bool is_available = allocation->room[member] > 0 && !run->members[member].is_away;
-        if (is_available && placement_subscribes(run, member, shard->topic)) {
+        if (is_available && placement_may_own(run, member, shard)) {
             return give(allocation, shard, member);
         }
         (*cursor)++;
@@ -57,11 +60,13 @@ static bool is_unowned(const struct placed_shard *shard)
 /* The order in which shards get room, so that a running shard stops only for a resumed one. A seek
  * often ends a hung owner, so its shards restart before those that were waiting anyway. */
 enum priority {
-    RESUMES,  /* its pause has ended */
-    STAYS,    /* step 8 has left it with its current owner */
-    MOVES,    /* step 8 has chosen another owner */
-    RESTARTS, /* it has no owner, and was part of the latest seek */
-    STARTS,   /* it has no owner */
+    RESUMES,    /* its pause has ended */
+    STAYS,      /* step 8 has left it with its current owner */
+    MOVES,      /* step 8 has chosen another owner */
+    FAILS_OVER, /* it has lost its owner, and has a standby */
+    RESTARTS,   /* it has no owner, and was part of the latest seek */
+    REQUIRES,   /* it has no owner, and only some members may own it */
+    STARTS,     /* it has no owner */
 };
 
 static enum priority priority_of(const struct placement_run *run,
@@ -71,11 +76,19 @@ static enum priority priority_of(const struct placement_run *run,
     if (placement_is_resumed(run, shard)) {
         return RESUMES;
     }
+    if (shard->standby != NO_MEMBER) {
+        return shard->target == NO_MEMBER ? FAILS_OVER : MOVES;
+    }
     if (shard->current != NO_MEMBER) {
         return shard->current == assigned ? STAYS : MOVES;
     }
-    bool was_sought = placement_set_has(run, &run->job->placement->sought, shard);
-    return was_sought ? RESTARTS : STARTS;
+    if (placement_has_requirements(shard) && shard->target != NO_MEMBER) {
+        return MOVES; /* its owner lacks a label now */
+    }
+    if (placement_set_has(run, &run->job->placement->sought, shard)) {
+        return RESTARTS;
+    }
+    return placement_has_requirements(shard) ? REQUIRES : STARTS;
 }
 
 /* A shard that step 8 has assigned, and that needs room. */
@@ -172,19 +185,46 @@ static void give_to_preferred(const struct allocation *allocation,
     }
 }
 
+/* Makes room for a shard on a full member that may own it, by moving another shard from there to a
+ * member with room. [*at] is the first claim that is worth trying for the shard's kind. */
+static bool displace(const struct allocation *allocation,
+                     struct claims claims,
+                     struct placed_shard *shard,
+                     int32_t *at)
+{
+    const struct placement_run *run = allocation->run;
+    for (; *at < claims.count; (*at)++) {
+        struct placed_shard *other = claims.at[*at].shard;
+        int32_t member = other->planned;
+        if (member == NO_MEMBER || run->members[member].is_away) {
+            continue;
+        }
+        if (placement_may_own(run, member, shard) && give_to_any(allocation, other)) {
+            shard->planned = member;
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Gives the shards of this or an earlier priority that did not fit to any member. Returns how many
  * of them remain unowned. */
 static int32_t give_overflow(const struct allocation *allocation,
                              struct claims claims,
                              enum priority priority)
 {
+    int32_t *displaced = placement_ints(allocation->run, allocation->run->kinds_count, 0);
     int32_t unowned = 0;
     for (int32_t i = 0; i < claims.count; i++) {
         struct claim claim = claims.at[i];
         if (!is_unowned(claim.shard) || claim.priority > priority) {
             continue;
         }
-        if (!give_to_any(allocation, claim.shard)) {
+        bool is_placed = give_to_any(allocation, claim.shard);
+        if (!is_placed && placement_has_requirements(claim.shard)) {
+            is_placed = displace(allocation, claims, claim.shard, &displaced[claim.shard->kind]);
+        }
+        if (!is_placed) {
             unowned++;
         }
     }

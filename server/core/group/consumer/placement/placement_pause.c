@@ -21,7 +21,7 @@ static void read_range(const struct placement_run *run, int32_t member, struct r
 
     for (int32_t i = 0; i < range.count; i++) {
         struct placed_shard *shard = placement_shard(run, topic, range.first + i);
-        if (shard == NULL) {
+        if (shard == NULL || !placement_may_own(run, member, shard)) {
             continue;
         }
         /* A shard that has gone to another member meanwhile does not return. */

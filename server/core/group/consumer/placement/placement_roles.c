@@ -2,16 +2,24 @@
  *
  * In a rolling deploy, each shard should move once: from an old member to its replacement. So a new
  * member waits as a spare, and a draining one stays active, until the two can be paired or the
- * rebalance delay has passed (docs/guides/deploys.md). */
+ * rebalance delay has passed (docs/guides/deploys.md).
+ *
+ * Only members of one *shape* are paired: those with the same class and capacity. A deploy may also
+ * change the shape. It must not wait for spares that never come, so a member that leaves takes any
+ * newcomer with the same topics for its replacement, and the assignor divides the shards anew. */
 #include <stdlib.h>
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
 
-/* The spares of each subscription, oldest first. */
-struct spares {
-    int32_t *oldest; /* per subscription */
+struct roles {
+    const struct placement_run *run;
+    int32_t *shape_of; /* per member */
+    int32_t shapes_count;
+
+    /* The spares of each shape, oldest first. */
+    int32_t *oldest; /* per shape */
     int32_t *next;   /* per member */
 };
 
@@ -31,6 +39,38 @@ static bool has_waited(const struct placement_run *run, const struct plan_member
     return member->joined_ms <= run->job->placement->now_ms - run->job->placement->delay_ms;
 }
 
+/* ---- Shapes ---- */
+
+struct shape {
+    int32_t class, capacity;
+    int32_t member;
+};
+
+static int by_shape(const void *left, const void *right)
+{
+    const struct shape *a = left;
+    const struct shape *b = right;
+    return a->class != b->class ? a->class - b->class : a->capacity - b->capacity;
+}
+
+static void find_shapes(struct roles *roles)
+{
+    const struct placement_run *run = roles->run;
+    struct shape *shapes = arena_alloc(run->scratch, (size_t)run->members_count * sizeof *shapes);
+    for (int32_t i = 0; i < run->members_count; i++) {
+        shapes[i] = (struct shape){run->class_of[i], run->members[i].capacity, i};
+    }
+    qsort(shapes, (size_t)run->members_count, sizeof *shapes, by_shape);
+
+    roles->shape_of = placement_ints(run, run->members_count, 0);
+    for (int32_t i = 0; i < run->members_count; i++) {
+        if (i == 0 || by_shape(&shapes[i - 1], &shapes[i]) != 0) {
+            roles->shapes_count++;
+        }
+        roles->shape_of[shapes[i].member] = roles->shapes_count - 1;
+    }
+}
+
 /* ---- Known and new members ---- */
 
 static bool is_excluded(const struct placement_run *run, int32_t at)
@@ -44,6 +84,7 @@ static bool is_excluded(const struct placement_run *run, int32_t at)
 static void carry_over(struct plan_member *member, const struct plan_member *before)
 {
     member->joined_ms = before->joined_ms;
+    member->is_unpaired = before->is_unpaired;
     if (!plan_is_draining(member)) {
         /* An exclusion ends with its reason, which admit() checks again. */
         member->role = before->role == PLAN_SPARE ? PLAN_SPARE : PLAN_ACTIVE;
@@ -64,53 +105,62 @@ static bool is_settled(const struct placement_run *run, const struct plan_member
     return has_waited(run, member) || plan_is_draining(member);
 }
 
-/* A new member is a spare if its subscription has fewer spares than settled members. New members
- * are last in the group, so one pass suffices. */
-static void admit(const struct placement_run *run)
+/* A new member is a spare if its shape has fewer spares than settled members. New members are last
+ * in the group, so one pass suffices. */
+static void admit(const struct roles *roles)
 {
-    int32_t *vacancies = placement_ints(run, run->job->input.subscription_count, 0);
+    const struct placement_run *run = roles->run;
+    int32_t *vacancies = placement_ints(run, roles->shapes_count, 0);
+    int32_t *settled_alike = placement_ints(run, roles->shapes_count, 0);
+    int32_t *settled = placement_ints(run, run->job->input.subscription_count, 0);
     for (int32_t i = 0; i < run->members_count; i++) {
         struct plan_member *member = &run->members[i];
         const struct plan_member *before = plan_find(run->job->previous_plan, member);
-        int32_t *vacant = &vacancies[subscription_of(run, i)];
+        int32_t shape = roles->shape_of[i];
         if (before != NULL) {
             carry_over(member, before);
-        } else if (*vacant > 0 && run->job->placement->delay_ms > 0) {
+        } else if (vacancies[shape] > 0 && run->job->placement->delay_ms > 0) {
             member->role = PLAN_SPARE;
+        } else {
+            member->is_unpaired = settled[subscription_of(run, i)] > settled_alike[shape];
         }
         if (is_excluded(run, i)) {
             member->role = PLAN_EXCLUDED;
         } else if (member->role == PLAN_SPARE) {
-            (*vacant)--;
+            vacancies[shape]--;
         } else if (is_settled(run, member)) {
-            (*vacant)++;
+            vacancies[shape]++;
+            settled_alike[shape]++;
+            settled[subscription_of(run, i)]++;
         }
     }
 }
 
 /* ---- Replacement ---- */
 
-static struct spares list_spares(const struct placement_run *run)
+static void list_spares(struct roles *roles)
 {
-    struct spares spares = {placement_ints(run, run->job->input.subscription_count, NO_MEMBER),
-                            placement_ints(run, run->members_count, NO_MEMBER)};
+    const struct placement_run *run = roles->run;
+    roles->oldest = placement_ints(run, roles->shapes_count, NO_MEMBER);
+    roles->next = placement_ints(run, run->members_count, NO_MEMBER);
     for (int32_t i = run->members_count - 1; i >= 0; i--) {
         if (run->members[i].role == PLAN_SPARE && !run->members[i].is_away) {
-            spares.next[i] = spares.oldest[subscription_of(run, i)];
-            spares.oldest[subscription_of(run, i)] = i;
+            roles->next[i] = roles->oldest[roles->shape_of[i]];
+            roles->oldest[roles->shape_of[i]] = i;
         }
     }
-    return spares;
 }
 
-static void activate(const struct placement_run *run, const struct spares *spares, int32_t spare)
+static void activate(const struct roles *roles, int32_t spare)
 {
-    ensure(spare == spares->oldest[subscription_of(run, spare)]);
-    spares->oldest[subscription_of(run, spare)] = spares->next[spare];
-    run->members[spare].role = PLAN_ACTIVE;
+    ensure(spare == roles->oldest[roles->shape_of[spare]]);
+    roles->oldest[roles->shape_of[spare]] = roles->next[spare];
+    roles->run->members[spare].role = PLAN_ACTIVE;
 }
 
-static bool can_take(const struct placement_run *run, int32_t spare, const struct range_set *shards)
+static bool has_topics(const struct placement_run *run,
+                       int32_t spare,
+                       const struct range_set *shards)
 {
     for (int32_t i = 0; i < shards->count; i++) {
         int32_t topic = placement_topic_index(run->job, shards->ranges[i].topic);
@@ -121,44 +171,73 @@ static bool can_take(const struct placement_run *run, int32_t spare, const struc
     return true;
 }
 
-/* Returns the spare for the [shards] of a member that has left, or NO_MEMBER. That member's
- * subscription is gone, so the one with the fewest topics that covers its shards stands for it. */
-static int32_t find_successor(const struct placement_run *run,
-                              const struct spares *spares,
-                              const struct range_set *shards)
+/* The class of a member that has left is gone, so its shards stand for that. */
+static bool is_alike(const struct placement_run *run, int32_t spare, const struct plan_member *left)
 {
-    int32_t best = NO_MEMBER;
-    for (int32_t i = 0; i < run->job->input.subscription_count; i++) {
-        int32_t spare = spares->oldest[i];
-        if (spare == NO_MEMBER) {
+    if (run->members[spare].capacity != left->capacity) {
+        return false;
+    }
+    for (int32_t i = 0; i < left->shards.count && run->job->requirements != NULL; i++) {
+        struct range range = left->shards.ranges[i];
+        int32_t topic = placement_topic_index(run->job, range.topic);
+        for (int32_t p = range.first; p < range.first + range.count; p++) {
+            const struct placed_shard *shard = placement_shard(run, topic, p);
+            if (shard != NULL && !placement_may_own(run, spare, shard)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+struct successor {
+    int32_t spare; /* NO_MEMBER: none has the topics */
+    bool is_alike;
+    int32_t kinds; /* that it may own */
+};
+
+/* Finds the spare for a member that has left. Of those that are alike, the one with the fewest
+ * kinds is the most likely to be its replacement. */
+static struct successor find_successor(const struct roles *roles, const struct plan_member *left)
+{
+    const struct placement_run *run = roles->run;
+    struct successor best = {.spare = NO_MEMBER, .kinds = INT32_MAX};
+    for (int32_t i = 0; i < roles->shapes_count; i++) {
+        int32_t spare = roles->oldest[i];
+        if (spare == NO_MEMBER || !has_topics(run, spare, &left->shards)) {
             continue;
         }
-        bool is_narrower = best == NO_MEMBER || topics_of(run, spare) < topics_of(run, best);
-        if (is_narrower && can_take(run, spare, shards)) {
-            best = spare;
+        struct successor next = {spare, is_alike(run, spare, left),
+                                 run->classes[run->class_of[spare]].topic_count};
+        bool is_better = next.is_alike == best.is_alike ? next.kinds < best.kinds : next.is_alike;
+        if (is_better) {
+            best = next;
         }
     }
     return best;
 }
 
-static void replace_departed(const struct placement_run *run,
-                             const struct spares *spares,
-                             const struct range_set *shards)
+static void replace_departed(const struct roles *roles, const struct plan_member *left)
 {
-    int32_t successor = find_successor(run, spares, shards);
-    if (successor == NO_MEMBER) {
+    const struct placement_run *run = roles->run;
+    struct successor successor = find_successor(roles, left);
+    if (successor.spare != NO_MEMBER) {
+        activate(roles, successor.spare);
+    }
+    if (!successor.is_alike) {
         return; /* the assignor spreads the shards */
     }
-    activate(run, spares, successor);
 
-    for (int32_t i = 0; i < shards->count; i++) {
-        struct range range = shards->ranges[i];
+    bool is_still_leaving = plan_find(run->job->plan, left) != NULL; /* it has not crashed */
+    for (int32_t i = 0; i < left->shards.count; i++) {
+        struct range range = left->shards.ranges[i];
         int32_t topic = placement_topic_index(run->job, range.topic);
         for (int32_t p = range.first; p < range.first + range.count; p++) {
             struct placed_shard *shard = placement_shard(run, topic, p);
             /* A shard whose move was still deferred stays with its old owner. */
             if (shard != NULL && shard->current == NO_MEMBER) {
-                shard->current = successor;
+                shard->current = successor.spare;
+                shard->is_inherited = is_still_leaving;
             }
         }
     }
@@ -181,10 +260,37 @@ static int by_deadline(const void *left, const void *right)
     return (a > b) - (a < b); /* the order in the group, because qsort() is not stable */
 }
 
-/* Pairs draining members with spares, the earliest deadline first. A member that gets no spare
- * stays active until its deadline. */
-static void replace_draining(const struct placement_run *run, const struct spares *spares)
+/* Finds a replacement of another shape for a draining member: an unpaired newcomer, or else a
+ * spare. Returns false if there is none. O(members). */
+static bool replace_by_unlike(const struct roles *roles, int32_t draining)
 {
+    const struct placement_run *run = roles->run;
+    int32_t spare = NO_MEMBER;
+    for (int32_t i = 0; i < run->members_count; i++) {
+        struct plan_member *member = &run->members[i];
+        bool is_unlike = roles->shape_of[i] != roles->shape_of[draining];
+        if (!is_unlike || subscription_of(run, i) != subscription_of(run, draining)) {
+            continue;
+        }
+        if (member->is_unpaired && member->role == PLAN_ACTIVE && !is_settled(run, member)) {
+            member->is_unpaired = false;
+            return true;
+        }
+        if (spare == NO_MEMBER && roles->oldest[roles->shape_of[i]] == i) {
+            spare = i;
+        }
+    }
+    if (spare != NO_MEMBER) {
+        activate(roles, spare);
+    }
+    return spare != NO_MEMBER;
+}
+
+/* Pairs draining members with spares, the earliest deadline first. A member that gets no
+ * replacement stays active until its deadline. */
+static void replace_draining(const struct roles *roles)
+{
+    const struct placement_run *run = roles->run;
     int32_t *successors = placement_ints(run, run->members_count, NO_MEMBER);
     struct plan_member **draining =
         arena_alloc(run->scratch, (size_t)run->members_count * sizeof(struct plan_member *));
@@ -198,11 +304,21 @@ static void replace_draining(const struct placement_run *run, const struct spare
     qsort(draining, count, sizeof(struct plan_member *), by_deadline);
     for (size_t i = 0; i < count; i++) {
         int32_t at = (int32_t)(draining[i] - run->members);
-        successors[at] = spares->oldest[subscription_of(run, at)];
+        successors[at] = roles->oldest[roles->shape_of[at]];
         if (successors[at] != NO_MEMBER) {
-            activate(run, spares, successors[at]);
+            activate(roles, successors[at]);
+            draining[i]->role = PLAN_EXCLUDED;
         }
-        if (successors[at] != NO_MEMBER || draining[i]->drain_ms <= run->job->placement->now_ms) {
+    }
+
+    /* Only now, so that no spare is taken from a member that is like it. */
+    bool has_unlike = roles->shapes_count > run->job->input.subscription_count;
+    for (size_t i = 0; i < count; i++) {
+        bool is_replaced = false;
+        if (has_unlike && draining[i]->role == PLAN_ACTIVE) {
+            is_replaced = replace_by_unlike(roles, (int32_t)(draining[i] - run->members));
+        }
+        if (is_replaced || draining[i]->drain_ms <= run->job->placement->now_ms) {
             draining[i]->role = PLAN_EXCLUDED;
         }
     }
@@ -216,17 +332,18 @@ static void replace_draining(const struct placement_run *run, const struct spare
 }
 
 /* A spare also stops waiting if no member to replace is present. */
-static void end_waits(const struct placement_run *run)
+static void end_waits(const struct roles *roles)
 {
-    int32_t *active = placement_ints(run, run->job->input.subscription_count, 0);
+    const struct placement_run *run = roles->run;
+    int32_t *active = placement_ints(run, roles->shapes_count, 0);
     for (int32_t i = 0; i < run->members_count; i++) {
         if (plan_is_active_and_present(&run->members[i])) {
-            active[subscription_of(run, i)]++;
+            active[roles->shape_of[i]]++;
         }
     }
     for (int32_t i = 0; i < run->members_count; i++) {
         struct plan_member *member = &run->members[i];
-        bool has_reason_to_wait = !has_waited(run, member) && active[subscription_of(run, i)] > 0;
+        bool has_reason_to_wait = !has_waited(run, member) && active[roles->shape_of[i]] > 0;
         if (member->role == PLAN_SPARE && !has_reason_to_wait) {
             member->role = PLAN_ACTIVE;
         }
@@ -235,18 +352,20 @@ static void end_waits(const struct placement_run *run)
 
 void placement_choose_roles(const struct placement_run *run)
 {
-    admit(run);
-    struct spares spares = list_spares(run);
+    struct roles roles = {.run = run};
+    find_shapes(&roles);
+    admit(&roles);
+    list_spares(&roles);
     /* Departed members get the spares first: their shards have no owner, while a draining member is
      * still working. */
     for (int32_t i = 0; i < run->job->previous_plan->members_count; i++) {
         const struct plan_member *before = &run->job->previous_plan->members[i];
         bool had_shards = before->role == PLAN_ACTIVE && before->shards.count > 0;
         if (had_shards && has_departed(run, before)) {
-            replace_departed(run, &spares, &before->shards);
+            replace_departed(&roles, before);
         }
     }
-    replace_draining(run, &spares);
+    replace_draining(&roles);
     /* This comes last, so that a spare whose wait ends now can still inherit shards. */
-    end_waits(run);
+    end_waits(&roles);
 }

@@ -1,7 +1,5 @@
 /* The table of shards of placement_steps.h: converts between each member's ranges and each shard's
  * owner. */
-#include <stdlib.h>
-
 #include "server/core/assignor/assign_ranges.h"
 #include "server/core/containers/ids.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
@@ -32,19 +30,6 @@ int32_t placement_topic_index(const struct job *job, uint64_t topic_id)
     return ids_find(job->topics, job->input.topic_count, topic_id);
 }
 
-static int by_value(const void *left, const void *right)
-{
-    return *(const int32_t *)left - *(const int32_t *)right;
-}
-
-bool placement_subscribes(const struct placement_run *run, int32_t member, int32_t topic)
-{
-    const struct assignor_input *input = &run->job->input;
-    struct assignor_subscription its = input->subscriptions[input->members[member].subscription];
-    return its.topic_count > 0 &&
-           bsearch(&topic, its.topics, (size_t)its.topic_count, sizeof topic, by_value) != NULL;
-}
-
 void placement_set_push(const struct placement_run *run,
                         struct range_set *set,
                         const struct placed_shard *shard)
@@ -68,7 +53,9 @@ static struct placed_shard unowned_shard(const struct job *job, int32_t topic, i
     struct placed_shard shard = {
         .topic = topic,
         .partition = partition,
+        .kind = topic,
         .target = NO_MEMBER,
+        .standby = NO_MEMBER,
         .former = NO_MEMBER,
         .current = NO_MEMBER,
         .planned = NO_MEMBER,
@@ -91,8 +78,11 @@ static void read_target(const struct placement_run *run, int32_t at)
         }
         for (int32_t p = range.first; p < range.first + range.count; p++) {
             struct placed_shard *shard = placement_shard(run, range.topic, p);
-            if (shard != NULL) {
-                shard->target = at;
+            if (shard == NULL) {
+                continue;
+            }
+            shard->target = at;
+            if (!placement_has_requirements(shard) || placement_may_own(run, at, shard)) {
                 shard->current = at;
             }
         }
@@ -115,6 +105,7 @@ void placement_list_shards(struct placement_run *run)
         }
     }
 
+    placement_classify(run);
     for (int32_t i = 0; i < run->members_count; i++) {
         read_target(run, i);
     }
@@ -122,51 +113,56 @@ void placement_list_shards(struct placement_run *run)
 
 /* ---- From owners to ranges ---- */
 
-static int32_t current_owner(const struct placed_shard *shard)
-{
-    return shard->current;
-}
+/* One assignment per member, to which shards are added in ascending order. */
+struct collection {
+    struct assign_ranges *lists;
+    struct assignor_assignment *all;
+};
 
-static int32_t planned_owner(const struct placed_shard *shard)
-{
-    return shard->planned;
-}
-
-/* Returns one assignment per member. */
-static struct assignor_assignment *collect(const struct placement_run *run,
-                                           int32_t (*owner_of)(const struct placed_shard *))
+static struct collection collection_new(const struct placement_run *run)
 {
     size_t count = (size_t)run->members_count;
-    struct assign_ranges *lists = arena_alloc(run->scratch, count * sizeof *lists);
-    struct assignor_assignment *all = arena_alloc(run->scratch, count * sizeof *all);
+    struct collection collection = {arena_alloc(run->scratch, count * sizeof *collection.lists),
+                                    arena_alloc(run->scratch, count * sizeof *collection.all)};
     for (size_t i = 0; i < count; i++) {
-        assign_ranges_init(&lists[i], run->scratch, 0);
+        assign_ranges_init(&collection.lists[i], run->scratch, 0);
     }
+    return collection;
+}
 
-    for (int32_t i = 0; i < run->shards_count; i++) {
-        const struct placed_shard *shard = &run->shards[i];
-        int32_t owner = owner_of(shard);
-        if (owner == NO_MEMBER) {
-            continue;
-        }
-        struct assign_ranges *list = &lists[owner];
-        bool starts_range = shard->partition == 0 || owner_of(shard - 1) != owner;
-        if (starts_range) {
-            assign_ranges_push(list, (struct assignor_range){shard->topic, shard->partition, 0});
-        }
-        list->at[list->count - 1].count++;
-        all[owner] =
-            (struct assignor_assignment){list->at, list->count, all[owner].partition_count + 1};
+static void collect(struct collection collection, int32_t owner, struct assignor_range shard)
+{
+    if (owner == NO_MEMBER) {
+        return;
     }
-    return all;
+    struct assign_ranges *list = &collection.lists[owner];
+    if (list->count > 0 && assign_ranges_are_adjacent(list->at[list->count - 1], shard)) {
+        list->at[list->count - 1].count++;
+    } else {
+        assign_ranges_push(list, shard);
+    }
+    int32_t count = collection.all[owner].partition_count + 1;
+    collection.all[owner] = (struct assignor_assignment){list->at, list->count, count};
 }
 
 struct assignor_assignment *placement_collect_current(const struct placement_run *run)
 {
-    return collect(run, current_owner);
+    struct collection collection = collection_new(run);
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        const struct placed_shard *shard = &run->shards[run->by_kind[i]];
+        collect(collection, shard->current,
+                (struct assignor_range){shard->kind, placement_number_of(run, i), 1});
+    }
+    return collection.all;
 }
 
 struct assignor_assignment *placement_collect_planned(const struct placement_run *run)
 {
-    return collect(run, planned_owner);
+    struct collection collection = collection_new(run);
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        const struct placed_shard *shard = &run->shards[i];
+        collect(collection, shard->planned,
+                (struct assignor_range){shard->topic, shard->partition, 1});
+    }
+    return collection.all;
 }

@@ -3,10 +3,12 @@
  *
  *       step                             changes                   file
  *    1  placement_list_shards()          target, current           placement_shards.c
+ *       placement_classify()             kind                      placement_kinds.c
  *    2  placement_read_former()          former, current           placement_pause.c
  *       placement_include_sought()       is_withheld, keeps_room   placement_pause.c
  *    3  placement_resume_moves()         current, due_ms           placement_warmup.c
  *    4  placement_choose_roles()         the roles, current        placement_roles.c
+ *       placement_take_over()            standby, current          placement_takeover.c
  *    5  apply_pins()                     is_pinned, planned        placement_assign.c
  *    6  placement_release_substitutes()  current                   placement_pause.c
  *    7  placement_mark_suspects()        is_suspect, avoids_young  placement_avoid.c
@@ -21,6 +23,7 @@
  *   13  placement_retain()               the plan: is_retained     placement_limit.c
  *   14  write_planned_shards()           the plan: shards          placement_assign.c
  *   15  placement_write_former()         the plan: former          placement_pause.c
+ *       placement_choose_standbys()      the plan: standbys        placement_standby.c
  *   16  placement_defer_moves()          planned, plan: incoming   placement_warmup.c
  *
  * The assignor knows nothing of spares, pauses or warm-up. But except for `range` it is sticky: it
@@ -42,6 +45,10 @@
  * is the time in which a worker prepares for a shard that still runs on its old owner.
  * placement_avoid.c defines a *young* member, and placement_pause.c a *substitute*.
  *
+ * The shards of one topic with the same requirements are of one *kind*. The members that may own
+ * the same kinds are of one *class*. Without requirements, these are the topics and subscriptions.
+ * The assignor is given kinds and classes in their place, so it needs to know no labels.
+ *
  * Members and topics are indices into the job's input. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_PLACEMENT_STEPS_H
 #define SERVER_CORE_GROUP_CONSUMER_PLACEMENT_PLACEMENT_STEPS_H
@@ -61,10 +68,17 @@ struct placement_suspect {
     int32_t owner_worked_ms; /* plan_member.worked_ms of the owner that crashed last */
 };
 
+struct placement_labels {
+    struct span labels, rack; /* as in struct consumer_subscription */
+};
+
 struct placement_input {
     int64_t now_ms;
     int32_t delay_ms;
-    int32_t max_shards; /* INT32_MAX: no limit */
+    int32_t max_shards;              /* INT32_MAX: no limit */
+    struct placement_labels *labels; /* per member; NULL without requirements and standbys */
+    int32_t standbys;                /* for each shard */
+    bool awaits_copies;              /* some worker has yet to say which copies it has */
     struct placement_pin *pins;
     int32_t pins_count;
     struct placement_suspect *suspects;
@@ -75,9 +89,11 @@ struct placement_input {
 
 struct placed_shard {
     int32_t topic, partition;
+    int32_t kind;
 
-    /* Each of these is a subscriber of the topic, or NO_MEMBER. */
+    /* Each of these may own the shard, or is NO_MEMBER. Only [target] may lack a label. */
     int32_t target;  /* its owner in the old target, which this job replaces */
+    int32_t standby; /* has a copy, and takes the place of an owner that is gone or draining */
     int32_t former;  /* its owner before a pause (consumer_former_of()) */
     int32_t current; /* its owner as the assignor is told: [target], or who should take over */
     int32_t planned; /* its owner in the result */
@@ -86,6 +102,7 @@ struct placed_shard {
     bool is_withheld;  /* nobody may get it, because it is paused or consumed, for example */
     bool is_suspended; /* withheld only for a pause or a back-off; see assignable.resumed */
     bool keeps_room;   /* a seek has paused it, and steps 3 to 12 plan as if it still ran */
+    bool is_inherited; /* a spare replaces its owner, which leaves in good order */
     bool is_pinned;    /* it has a pin that can be followed */
     bool is_suspect;   /* its owners have crashed repeatedly (strikes.h) */
     bool avoids_young; /* it is a suspect, and its last owner crashed young */
@@ -105,9 +122,18 @@ struct placement_run {
     int32_t *first; /* per topic: the index of its partition 0 */
     struct arena *scratch;
 
+    /* Kind T has the shards of topic T that require nothing. The other kinds follow these. */
+    int32_t kinds_count;
+    int32_t *by_kind;    /* the indices of all shards, by kind and partition */
+    int32_t *kind_start; /* [kinds_count + 1] into [by_kind] */
+    const struct assignor_subscription *classes; /* each lists kinds instead of topics */
+    int32_t classes_count;
+    int32_t *class_of; /* per member */
+
     /* Set by step 7. */
-    struct placement_ages *highest_ages; /* per topic, of its subscribers; NULL without suspects */
-    bool passes_over_young;              /* see placement_is_passed_over() */
+    struct placement_ages
+        *highest_ages;         /* per kind, of its possible owners; NULL without suspects */
+    bool passes_over_young;    /* see placement_is_passed_over() */
     int32_t crashed_worked_ms; /* the highest owner_worked_ms of the shards with [avoids_young] */
 };
 
@@ -118,11 +144,16 @@ struct placement_run {
  * - It returns the new target, in [scratch]. That is the plan without the moves that still wait for
  *   a warm-up. */
 struct assignor_result placement_assign(const struct job *job, struct arena *scratch);
+/* For a job that [is_for_standbys]. Completes only job->plan->standbys. */
+void placement_assign_standbys(const struct job *job, struct arena *scratch);
 
 /* ---- The steps ---- */
 
 /* Step 1. Builds the table from the job's input. [current] equals [target]; nothing is planned. */
 void placement_list_shards(struct placement_run *run);
+/* Part of step 1. Sets the kinds and classes. Withholds the shards beyond LIMIT_REQUIREMENT_SETS.
+ */
+void placement_classify(struct placement_run *run);
 /* Step 2. Reads the members' [old_former]. A paused shard is in no target, so this sets [former]
  * and [current] to the member that had it. The shards that this member has kept get
  * [former] too. */
@@ -136,6 +167,8 @@ void placement_resume_moves(const struct placement_run *run);
  * replaces a member becomes [current] for its shards, so the assignor finds nothing else
  * to move. */
 void placement_choose_roles(const struct placement_run *run);
+/* Ends step 4. Finds a standby for each shard that has lost its owner, or is about to. */
+void placement_take_over(const struct placement_run *run);
 /* Step 6. For each resumed shard, clears [current] of one that its member has gained during the
  * pause. Needs the roles and the pins. */
 void placement_release_substitutes(const struct placement_run *run);
@@ -158,8 +191,10 @@ void placement_withhold_sought(const struct placement_run *run);
 void placement_retain(const struct placement_run *run);
 /* Step 15. Sets the members' [former], which step 2 of the next job reads. */
 void placement_write_former(const struct placement_run *run);
-/* Step 16. Resets [planned] to [target] for the moves that must wait for a warm-up, and lists them
- * in the plan for step 3 of the next job. */
+/* Ends step 15. Keeps, moves and adds standbys, given [planned]. */
+void placement_choose_standbys(const struct placement_run *run);
+/* Step 16. Resets [planned] to [standby] or [target] for the moves that must wait for a warm-up,
+ * and lists them in the plan for step 3 of the next job. */
 void placement_defer_moves(const struct placement_run *run);
 
 /* ---- For the steps ---- */
@@ -172,6 +207,13 @@ struct placed_shard *placement_shard(const struct placement_run *run,
 int32_t placement_topic_index(const struct job *job, uint64_t topic_id);
 /* False if [topic] is -1. */
 bool placement_subscribes(const struct placement_run *run, int32_t member, int32_t topic);
+bool placement_may_own_kind(const struct placement_run *run, int32_t member, int32_t kind);
+/* The number by which the assignor knows the shard at [at] of run->by_kind, within its kind. */
+int32_t placement_number_of(const struct placement_run *run, int32_t at);
+/* The inverse. For a kind without requirements, the shard may be of another kind. */
+struct placed_shard *placement_numbered(const struct placement_run *run,
+                                        int32_t kind,
+                                        int32_t number);
 /* Returns [count] copies of [value] in the scratch arena. */
 int32_t *placement_ints(const struct placement_run *run, int32_t count, int32_t value);
 
@@ -182,7 +224,8 @@ void placement_set_push(const struct placement_run *run,
 bool placement_set_has(const struct placement_run *run,
                        const struct range_set *set,
                        const struct placed_shard *shard);
-/* Both return one assignment per member, in the scratch arena. */
+/* Both return one assignment per member, in the scratch arena. The first has kinds, the second
+ * topics. */
 struct assignor_assignment *placement_collect_current(const struct placement_run *run);
 struct assignor_assignment *placement_collect_planned(const struct placement_run *run);
 
@@ -193,6 +236,18 @@ bool placement_is_resumed(const struct placement_run *run, const struct placed_s
 bool placement_is_passed_over(const struct placement_run *run, int32_t member);
 /* How many more shards each member could have, given [planned]. In the scratch arena. */
 int32_t *placement_rooms(const struct placement_run *run);
+
+static inline bool placement_may_own(const struct placement_run *run,
+                                     int32_t member,
+                                     const struct placed_shard *shard)
+{
+    return placement_may_own_kind(run, member, shard->kind);
+}
+
+static inline bool placement_has_requirements(const struct placed_shard *shard)
+{
+    return shard->kind != shard->topic;
+}
 
 /* Whether the shard's owner is for placement to choose. After step 5. */
 static inline bool placement_is_assignable(const struct placed_shard *shard)

@@ -16,7 +16,7 @@ static void resume_range(const struct placement_run *run,
     }
     for (int32_t i = 0; i < range.count; i++) {
         struct placed_shard *shard = placement_shard(run, topic, range.first + i);
-        if (shard != NULL) {
+        if (shard != NULL && placement_may_own(run, member, shard)) {
             shard->current = member;
             shard->due_ms = due_ms[i];
         }
@@ -42,11 +42,28 @@ void placement_resume_moves(const struct placement_run *run)
     }
 }
 
-/* Whether the shard moves away from an owner that can keep it running during a warm-up. */
-static bool is_handover(const struct placement_run *run, const struct placed_shard *shard)
+/* The member that can run a moving shard during its warm-up, or NO_MEMBER. It keeps the shard in
+ * addition to its planned ones, and so needs [room]. */
+static int32_t interim_owner(const struct placement_run *run,
+                             const struct placed_shard *shard,
+                             const int32_t *room)
 {
+    /* A pin names its member, and a suspect may have been kept away from the standby. */
+    bool may_use_standby = shard->standby != NO_MEMBER && !shard->is_pinned && !shard->is_suspect;
+    if (may_use_standby && room[shard->standby] > 0) {
+        return shard->standby;
+    }
     bool is_running = shard->target != NO_MEMBER && !run->members[shard->target].is_away;
-    return is_running && placement_gets_new_owner(shard);
+    return is_running && room[shard->target] > 0 ? shard->target : NO_MEMBER;
+}
+
+static bool is_ready(const struct placement_run *run, const struct placed_shard *shard)
+{
+    const struct plan_standbys *standbys = run->job->plan->standbys;
+    if (standbys != NULL && placement_set_has(run, &standbys[shard->planned].ready, shard)) {
+        return true;
+    }
+    return placement_set_has(run, &run->members[shard->planned].ready, shard);
 }
 
 /* When the shard moves to its planned owner at the latest. */
@@ -79,7 +96,6 @@ static void defer_move(const struct placement_run *run,
     deferred[shard->planned]++;
     placement_set_push(run, &to->incoming, shard);
     plan->warmup_due_ms = min(plan->warmup_due_ms, due_ms);
-    shard->planned = shard->target;
 }
 
 void placement_defer_moves(const struct placement_run *run)
@@ -88,21 +104,20 @@ void placement_defer_moves(const struct placement_run *run)
     int32_t *deferred = placement_ints(run, run->members_count, 0);
     for (int32_t i = 0; i < run->shards_count; i++) {
         struct placed_shard *shard = &run->shards[i];
-        if (!is_handover(run, shard)) {
+        if (!placement_gets_new_owner(shard)) {
             continue;
         }
 
         int64_t due_ms = move_due_ms(run, shard);
-        bool is_ready = placement_set_has(run, &run->members[shard->planned].ready, shard);
-        if (is_ready || due_ms <= run->job->placement->now_ms) {
+        if (due_ms <= run->job->placement->now_ms || is_ready(run, shard)) {
             continue;
         }
 
-        /* The old owner keeps the shard in addition to its planned ones. If that would exceed its
-         * limit, the shard moves without a warm-up. */
-        if (room[shard->target] > 0) {
-            room[shard->target]--;
+        int32_t interim = interim_owner(run, shard, room);
+        if (interim != NO_MEMBER) {
+            room[interim]--;
             defer_move(run, shard, due_ms, deferred);
+            shard->planned = interim;
         }
     }
 }

@@ -67,6 +67,7 @@ struct placement_plan *plan_compact(struct placement_plan *plan)
     uint8_t *at = memory_new(bytes);
     struct placement_plan *copy = put(&at, plan, sizeof *plan);
     copy->references = 1;
+    copy->standbys = NULL;
     arena_init(&copy->arena, SIZE_MAX);
     copy->members = put(&at, plan->members, members_bytes);
     for (int32_t i = 0; i < copy->members_count; i++) {

@@ -24,6 +24,9 @@ struct plan_member {
     enum plan_role role;
     bool is_away;
     bool is_ejected; /* see failure_move.h */
+    bool
+        is_unpaired; /* it is new and unlike the others, so it may replace one: placement_roles.c */
+    int32_t capacity;
     /* Set only if the job has suspect shards (strikes.h). At most LIMIT_CRASH_UPTIME_MAX_MS. */
     int32_t uptime_ms;
     int32_t worked_ms; /* the part of its uptime in which it had shards */
@@ -40,12 +43,21 @@ struct plan_member {
     int64_t *incoming_due_ms;  /* for each of these shards: when it moves at the latest */
 };
 
+/* The shards for which a member is the standby (standbys.h). */
+struct plan_standbys {
+    bool is_known; /* it has said which copies it has; if not, it gets none */
+    struct range_set before, after;
+    struct range_set ready; /* the shards of which it has a copy */
+};
+
 struct placement_plan {
     int32_t references;          /* counted in the event loop */
     struct plan_member *members; /* in the order of the group */
     int32_t members_count;
-    int64_t warmup_due_ms;        /* the earliest incoming_due_ms, or PLAN_NEVER */
-    bool has_redirected_suspects; /* it may be unbalanced until their strikes expire */
+    int64_t warmup_due_ms;          /* the earliest incoming_due_ms, or PLAN_NEVER */
+    bool has_redirected_suspects;   /* it may be unbalanced until their strikes expire */
+    int32_t shards_without_kind;    /* they exceed LIMIT_REQUIREMENT_SETS */
+    struct plan_standbys *standbys; /* per member; NULL: the group has no standbys */
     struct arena arena;
 };
 

@@ -6,6 +6,7 @@
 #include "rpc/base/minmax.h"
 #include "server/core/group/consumer/subscription/job_subscriptions.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/group_requirements.h"
 #include "server/core/state/group/lost_offsets.h"
 #include "server/core/state/group_routes.h"
 #include "server/core/state/state.h"
@@ -158,6 +159,19 @@ static void grant_ready(struct assignable_shards *assignable, const struct topic
     }
 }
 
+static void note_requirements(struct assignable_shards *assignable,
+                              const struct group *group,
+                              const struct topic *topic)
+{
+    if (group_requirements_apply(group, topic)) {
+        assignable->has_requirements = true;
+    }
+    bool is_newer = topic->requirements_version > assignable->requirements_version;
+    if (is_newer && !group_requirements_are_ignored(group)) {
+        assignable->requirements_version = topic->requirements_version;
+    }
+}
+
 /* Returns whether the topic is complete. Ignores partitions added during the scan. */
 static bool scan_shards(struct pass *pass, const struct topic *topic, struct assignor_topic *out)
 {
@@ -165,6 +179,7 @@ static bool scan_shards(struct pass *pass, const struct topic *topic, struct ass
     if (assignable->next == 0) {
         pass->cost += LOOKUP;
         assignable->has_weights = assignable->has_weights || shard_names_counts(topic).weighted > 0;
+        note_requirements(assignable, pass->group, topic);
         out->has_lifecycle = lineage_has_lifecycle(pass->group, topic);
         if (!lineage_may_withhold(pass->group, topic)) {
             return true;

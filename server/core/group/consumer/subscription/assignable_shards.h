@@ -31,6 +31,8 @@ struct assignable_shards {
     int32_t topics_count;           /* that are complete */
     int64_t shards_count;           /* of the topics that may withhold some */
     bool has_weights;               /* an operator has set a shard weight */
+    bool has_requirements;          /* group_requirements_apply() to one of the topics */
+    uint64_t requirements_version;  /* the highest of the topics, unless the group ignores them */
     int32_t partitions_left; /* of group.consumer.max.partitions; the oldest topics get them */
     int64_t partitions_cut;  /* those beyond that limit, which count as absent */
     struct child_grants grants;

@@ -3,11 +3,13 @@
 #include "server/core/containers/ids.h"
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/subscription/job_subscriptions.h"
+#include "server/core/group/consumer/subscription/unmet_requirements.h"
 #include "server/core/group/consumer/target/job.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/group_requirements.h"
 
 /* ---- Proposing ---- */
 
@@ -80,6 +82,10 @@ static bool is_pin_in_effect(const struct state *state,
         return false;
     }
     if (!consumer_subscribes(group, member, topic)) {
+        return false;
+    }
+    uint64_t lacking = group_requirements_lacking(group, member, topic);
+    if (!group_requirements_allow(topic, pin->partition, lacking)) {
         return false;
     }
     const struct assignor_topic *assignable = &subscriptions->assignable.topics[at];
@@ -167,6 +173,11 @@ static enum comparison compare_target(const struct state *state,
                                       struct subscription_scan *scan)
 {
     const struct job_subscriptions *subscriptions = scan->subscriptions;
+    /* Even a requirement that was removed needs a new target, which may be better balanced. */
+    if (subscriptions->assignable.requirements_version > group->consumer->topics_version) {
+        return TARGET_STALE;
+    }
+
     int64_t cost = 0;
     /* Subtract each member's target from the assignable partitions. What remains has no owner. */
     for (; scan->compared < group->members_count; scan->compared++) {
@@ -195,6 +206,7 @@ static enum comparison compare_target(const struct state *state,
         cost++;
     }
 
+    unmet_requirements_subtract(state, group, scan->subscriptions, scan->missing);
     bool has_missing = false;
     for (int32_t i = 0; i < subscriptions->topics_count; i++) {
         has_missing = has_missing || scan->missing[i] != 0;

@@ -121,7 +121,7 @@ void balance_prepare(struct coordinator *c, struct group_runtime *runtime, struc
     cool_down_after_join(c, runtime);
     loads_keep_only(c, &balance->loads, job->topics, job->input.topic_count);
     bool may_move = balance->may_move;
-    if (job->is_trial) {
+    if (job->is_trial && !job->is_for_standbys) {
         /* If both are waiting, the round's trial precedes an operator's dry run. */
         job->is_plan = !balance->is_due;
         job->plan_request = balance->pending_plan.req;

@@ -15,6 +15,7 @@
 #include "rpc/base/span.h"
 #include "server/core/assignor/assignor.h"
 #include "server/core/limits.h"
+#include "server/core/state/topic/requirements.h"
 
 struct balance;
 struct topic_names;
@@ -59,6 +60,12 @@ struct job_totals {
     double load[2];
 };
 
+/* A copy of what the shards of a topic require. */
+struct job_requirements {
+    struct required_labels labels;
+    uint64_t masks[]; /* per partition of the input */
+};
+
 struct job {
     struct job *next; /* for the driver */
     enum job_kind kind;
@@ -86,19 +93,23 @@ struct job {
     int64_t weight;                          /* of the whole target (state/state_size.h) */
     /* Partitions that get no owner, by the limit that has cut them off. */
     struct {
-        int64_t member_topics, member_partitions, group_partitions;
+        int64_t member_topics, member_partitions, group_partitions, requirement_sets;
     } unowned;
     int8_t pending_cause; /* of the target (consumer_group.h) */
     bool is_exhausted;
 
     /* JOB_TARGET, for placement.h. All are NULL if the group needs none. */
     struct placement_input *placement;
-    struct placement_plan *previous_plan, *plan; /* counted references */
+    struct placement_plan *previous_plan, *plan;   /* counted references */
+    struct job_requirements **requirements;        /* per topic, or NULL; so is that of a topic */
+    int32_t requirements_count;                    /* the topics that have been copied */
+    const struct assignor_topic *without_backoffs; /* the topics before strikes_withhold() */
 
     /* JOB_TARGET, for load-based balancing (balance.h). */
-    bool has_weights; /* an operator has set a shard weight */
-    bool is_trial;    /* no records are written */
-    bool is_plan;     /* the trial is a dry run for the request with sequence [plan_request] */
+    bool has_weights;     /* an operator has set a shard weight */
+    bool is_trial;        /* no records are written */
+    bool is_plan;         /* the trial is a dry run for the request with sequence [plan_request] */
+    bool is_for_standbys; /* the trial keeps all owners, and only chooses standbys */
     uint64_t plan_request;
     uint64_t without; /* the member that the dry run drains; 0: none */
     int32_t moves_percent;
@@ -123,7 +134,7 @@ struct job {
 };
 
 /* Creates a JOB_TARGET, which takes ownership of [subscriptions]. Complete its input with
- * job_add_loads() and job_add_members(). */
+ * job_add_loads(), job_add_requirements() and job_add_members(). */
 struct job *job_new_target(const struct state *state,
                            const struct group *group,
                            struct job_subscriptions *subscriptions,
@@ -139,6 +150,8 @@ bool job_add_loads(struct job *job,
                    const struct state *state,
                    const struct balance *balance,
                    int64_t now_ms);
+/* The same for the requirements. */
+bool job_add_requirements(struct job *job, const struct state *state);
 /* Frees a finished job's subscriptions, for which other groups may be queued
  * (subscription_scan.h). */
 void job_drop_subscriptions(struct job *job);

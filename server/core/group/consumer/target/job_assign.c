@@ -217,9 +217,16 @@ void job_assign(struct job *job)
     }
     struct arena scratch; /* may be large, so it is freed here and not in the event loop */
     arena_init(&scratch, SIZE_MAX);
+    if (job->is_for_standbys) {
+        placement_assign_standbys(job, &scratch);
+        arena_close(&scratch);
+        return;
+    }
+
     struct assignor_result result;
     if (job->placement != NULL) {
         result = placement_assign(job, &scratch);
+        job->unowned.requirement_sets = job->plan->shards_without_kind;
     } else {
         result = assignor_assign(job->assignor, &job->input, &scratch);
     }

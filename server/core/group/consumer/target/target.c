@@ -33,6 +33,9 @@ void target_build(struct coordinator *c, struct group_runtime *runtime)
     struct job *job = cg->building;
     bool is_complete = job_add_loads(job, c->state, &cg->balance, c->now_ms);
     if (is_complete) {
+        is_complete = job_add_requirements(job, c->state);
+    }
+    if (is_complete) {
         is_complete = job_add_members(job, runtime->slot->committed, LIMIT_SCAN_BATCH);
     }
     if (!is_complete) {
@@ -83,7 +86,7 @@ void target_on_epoch_bumped(struct coordinator *c,
     }
 }
 
-enum purpose { FOR_TARGET, FOR_TRIAL };
+enum purpose { FOR_TARGET, FOR_TRIAL, FOR_STANDBYS };
 
 /* Continues the scan of the subscriptions, and creates the job once that is complete. */
 static void begin(struct coordinator *c, struct group_runtime *runtime, enum purpose purpose)
@@ -104,7 +107,8 @@ static void begin(struct coordinator *c, struct group_runtime *runtime, enum pur
         cg->topics_version = 0; /* the job misses changes made during the scan */
     }
 
-    cg->building->is_trial = purpose == FOR_TRIAL;
+    cg->building->is_trial = purpose != FOR_TARGET;
+    cg->building->is_for_standbys = purpose == FOR_STANDBYS;
     cg->building->member_topics_max = c->limits.member_topics_max;
     cg->building->member_partitions_max = c->limits.member_partitions_max;
     if (purpose == FOR_TARGET) {
@@ -190,7 +194,8 @@ void target_start_if_due(struct coordinator *c, struct group_runtime *runtime)
 void target_start_trial(struct coordinator *c, struct group_runtime *runtime)
 {
     struct consumer_runtime *cg = runtime->consumer;
-    if (!balance_wants_trial(&cg->balance)) {
+    bool is_for_balance = balance_wants_trial(&cg->balance);
+    if (!is_for_balance && !standbys_want_trial(runtime)) {
         return;
     }
     if (cg->target_job != 0 || consumer_shards_are_pending(runtime)) {
@@ -200,7 +205,7 @@ void target_start_trial(struct coordinator *c, struct group_runtime *runtime)
         const struct group *group = runtime->slot->committed;
         c->runtime.looked +=
             TRIAL_COST + group->members_count + consumer_owners_count(group->consumer->owners);
-        begin(c, runtime, FOR_TRIAL);
+        begin(c, runtime, is_for_balance ? FOR_TRIAL : FOR_STANDBYS);
     }
 }
 
@@ -221,6 +226,8 @@ static void report_cuts(struct coordinator *c, const struct group *group, const 
          "group.consumer.max.member.partitions", add_members},
         {job->unowned.group_partitions, &c->counters.limit_group_partitions,
          "group.consumer.max.partitions", "divide the topics among several groups"},
+        {job->unowned.requirement_sets, &c->counters.limit_group_partitions, "requirement_sets",
+         "let the shards require fewer different sets of labels"},
     };
     for (size_t i = 0; i < sizeof cuts / sizeof *cuts; i++) {
         if (cuts[i].unowned > 0) {
@@ -308,7 +315,12 @@ void target_propose(struct coordinator *c, struct group_runtime *runtime)
     if (job->is_trial) {
         cg->target = NULL;
         cg->target_job = 0;
-        balance_on_trial_done(c, runtime, job);
+        if (job->is_for_standbys) {
+            standbys_install(c, runtime, job->plan);
+            job_free(job);
+        } else {
+            balance_on_trial_done(c, runtime, job);
+        }
         wait_wake_all(c, runtime);
         return;
     }

@@ -1,0 +1,353 @@
+/* Chooses the standbys of each shard (standbys.h), once its owner is planned. In this order, a
+ * standby should be:
+ *
+ * 1. in another rack than the owner;
+ * 2. the member that would get the least, for its capacity, if the owner were lost;
+ * 3. the member with the fewest standbys for its capacity.
+ *
+ * A move costs a reload, so a standby stays unless another member is much better. Shards count by
+ * their weights if the assignor uses those. */
+#include "rpc/base/minmax.h"
+#include "server/core/group/consumer/placement/placement_steps.h"
+#include "server/core/group/consumer/subscription/assignable_shards.h"
+
+constexpr double MUCH_BETTER = 1.25;
+/* In a larger group, each choice is among so many members, which take turns. */
+constexpr int32_t CANDIDATES_MAX = 64;
+
+/* The members that may become a standby for one kind of shard. */
+struct pool {
+    int32_t *members; /* NULL: not listed yet. Full members are removed when they are met */
+    int32_t count;
+    int32_t next;
+    bool is_one_rack; /* all that are left are in the same rack */
+};
+
+struct chooser {
+    const struct placement_run *run;
+    int32_t wanted;     /* standbys for each shard */
+    int32_t *slots;     /* [wanted] members for each shard, or NO_MEMBER */
+    struct pool *pools; /* per kind */
+
+    /* Per member. */
+    int32_t *room;     /* for how many more shards it may be the standby */
+    int64_t *total;    /* the weight of the shards for which it is */
+    int64_t *of_owner; /* the part of that which belongs to the owner whose turn it is */
+};
+
+static int32_t *slots_of(const struct chooser *chooser, const struct placed_shard *shard)
+{
+    return &chooser->slots[(shard - chooser->run->shards) * chooser->wanted];
+}
+
+static int64_t weight_of(const struct placement_run *run, const struct placed_shard *shard)
+{
+    const int32_t *weights = run->job->input.topics[shard->topic].weights;
+    return weights == nullptr ? 1 : weights[shard->partition];
+}
+
+static bool shares_rack(const struct placement_run *run,
+                        int32_t member,
+                        const struct placed_shard *shard)
+{
+    const struct placement_labels *labels = run->job->placement->labels;
+    return labels[member].rack.len > 0 &&
+           span_equal(labels[member].rack, labels[shard->planned].rack);
+}
+
+static bool can_stand_by(const struct placement_run *run, int32_t member)
+{
+    return run->job->plan->standbys[member].is_known &&
+           plan_is_active_and_present(&run->members[member]);
+}
+
+/* ---- The standbys that stay ---- */
+
+/* A copy from before a pause could be ahead of the offset that a seek sets. A back-off changes no
+ * offset. */
+static bool may_have_standby(const struct job *job, const struct placed_shard *shard)
+{
+    if (!shard->is_withheld) {
+        return true;
+    }
+    if (job->without_backoffs == nullptr) {
+        return false;
+    }
+    return assignable_shards_withheld(&job->without_backoffs[shard->topic], shard->partition, 1) ==
+           0;
+}
+
+static void keep(const struct chooser *chooser, const struct placed_shard *shard, int32_t member)
+{
+    const struct placement_run *run = chooser->run;
+    if (shard->planned == member || chooser->room[member] == 0) {
+        return;
+    }
+    if (!may_have_standby(run->job, shard) || !placement_may_own(run, member, shard)) {
+        return;
+    }
+    int32_t *slots = slots_of(chooser, shard);
+    for (int32_t i = 0; i < chooser->wanted; i++) {
+        if (slots[i] == NO_MEMBER) {
+            slots[i] = member;
+            chooser->room[member]--;
+            chooser->total[member] += weight_of(run, shard);
+            return;
+        }
+    }
+}
+
+static void keep_all(const struct chooser *chooser, int32_t member)
+{
+    const struct placement_run *run = chooser->run;
+    const struct range_set *before = &run->job->plan->standbys[member].before;
+    for (int32_t i = 0; i < before->count; i++) {
+        struct range range = before->ranges[i];
+        int32_t topic = placement_topic_index(run->job, range.topic);
+        for (int32_t p = range.first; p < range.first + range.count; p++) {
+            const struct placed_shard *shard = placement_shard(run, topic, p);
+            if (shard != nullptr) {
+                keep(chooser, shard, member);
+            }
+        }
+    }
+}
+
+/* ---- Finding a new standby ---- */
+
+/* What a member's standbys weigh for its capacity. Lower is better, field by field. */
+struct rating {
+    bool shares_rack;
+    double of_owner, total;
+};
+
+/* The rating after the member has got [more] weight. */
+static struct rating rate(const struct chooser *chooser,
+                          const struct placed_shard *shard,
+                          int32_t member,
+                          int64_t more)
+{
+    double capacity = chooser->run->members[member].capacity;
+    return (struct rating){shares_rack(chooser->run, member, shard),
+                           (double)(chooser->of_owner[member] + more) / capacity,
+                           (double)(chooser->total[member] + more) / capacity};
+}
+
+/* Whether [a] is better than [b] by more than this factor. */
+static bool is_better(struct rating a, struct rating b, double factor)
+{
+    if (a.shares_rack != b.shares_rack) {
+        return b.shares_rack;
+    }
+    if (a.of_owner * factor < b.of_owner) {
+        return true;
+    }
+    return a.of_owner <= b.of_owner && a.total * factor < b.total;
+}
+
+static struct pool *pool_of(const struct chooser *chooser, int32_t kind)
+{
+    const struct placement_run *run = chooser->run;
+    struct pool *pool = &chooser->pools[kind];
+    if (pool->members != nullptr) {
+        return pool;
+    }
+    pool->members = placement_ints(run, run->members_count, NO_MEMBER);
+    for (int32_t i = 0; i < run->members_count; i++) {
+        bool is_staying = can_stand_by(run, i) && !plan_is_draining(&run->members[i]);
+        if (is_staying && placement_may_own_kind(run, i, kind)) {
+            pool->members[pool->count++] = i;
+        }
+    }
+    return pool;
+}
+
+/* Returns the member with room whose turn it is, or NO_MEMBER. */
+static int32_t take_turn(const struct chooser *chooser, struct pool *pool)
+{
+    while (pool->count > 0) {
+        pool->next %= pool->count;
+        int32_t member = pool->members[pool->next];
+        if (chooser->room[member] > 0) {
+            pool->next++;
+            return member;
+        }
+        pool->count--;
+        pool->members[pool->next] = pool->members[pool->count];
+    }
+    return NO_MEMBER;
+}
+
+static bool has_shard(const struct chooser *chooser,
+                      const struct placed_shard *shard,
+                      int32_t member)
+{
+    const int32_t *slots = slots_of(chooser, shard);
+    for (int32_t i = 0; i < chooser->wanted; i++) {
+        if (slots[i] == member) {
+            return true;
+        }
+    }
+    return member == shard->planned;
+}
+
+/* Returns the best member that is neither the shard's owner nor its standby, or NO_MEMBER. */
+static int32_t find_best(const struct chooser *chooser, const struct placed_shard *shard)
+{
+    struct pool *pool = pool_of(chooser, shard->kind);
+    int64_t weight = weight_of(chooser->run, shard);
+    int32_t best = NO_MEMBER;
+    struct rating best_rating = {0};
+    bool has_other_rack = false;
+    for (int32_t seen = 0; seen < pool->count; seen++) {
+        if (seen >= CANDIDATES_MAX && (has_other_rack || pool->is_one_rack)) {
+            return best;
+        }
+        int32_t member = take_turn(chooser, pool);
+        if (member == NO_MEMBER) {
+            break;
+        }
+        struct rating rating = rate(chooser, shard, member, weight);
+        has_other_rack = has_other_rack || !rating.shares_rack;
+        bool is_best = best == NO_MEMBER || is_better(rating, best_rating, 1);
+        if (is_best && !has_shard(chooser, shard, member)) {
+            best = member;
+            best_rating = rating;
+        }
+    }
+    if (!has_other_rack) {
+        pool->is_one_rack = true;
+    }
+    return best;
+}
+
+/* ---- The shards of one owner ---- */
+
+/* Adds the shard to the member's counts, or removes it if [sign] is -1. */
+static void count(const struct chooser *chooser,
+                  const struct placed_shard *shard,
+                  int32_t member,
+                  int32_t sign)
+{
+    int64_t weight = sign * weight_of(chooser->run, shard);
+    chooser->room[member] -= sign;
+    chooser->total[member] += weight;
+    chooser->of_owner[member] += weight;
+}
+
+static void fill(const struct chooser *chooser, const struct placed_shard *shard, int32_t *slot)
+{
+    if (*slot != NO_MEMBER) {
+        return;
+    }
+    *slot = find_best(chooser, shard);
+    if (*slot != NO_MEMBER) {
+        count(chooser, shard, *slot, 1);
+    }
+}
+
+static void improve(const struct chooser *chooser, const struct placed_shard *shard, int32_t *slot)
+{
+    int32_t best = *slot == NO_MEMBER ? NO_MEMBER : find_best(chooser, shard);
+    if (best == NO_MEMBER) {
+        return;
+    }
+    struct rating there = rate(chooser, shard, best, weight_of(chooser->run, shard));
+    if (is_better(there, rate(chooser, shard, *slot, 0), MUCH_BETTER)) {
+        count(chooser, shard, *slot, -1);
+        *slot = best;
+        count(chooser, shard, best, 1);
+    }
+}
+
+static void begin_turn(const struct chooser *chooser,
+                       const struct placed_shard *shard,
+                       int32_t *slot)
+{
+    if (*slot != NO_MEMBER) {
+        chooser->of_owner[*slot] += weight_of(chooser->run, shard);
+    }
+}
+
+static void end_turn(const struct chooser *chooser, const struct placed_shard *, int32_t *slot)
+{
+    if (*slot != NO_MEMBER) {
+        chooser->of_owner[*slot] = 0;
+    }
+}
+
+typedef void slot_fn(const struct chooser *chooser,
+                     const struct placed_shard *shard,
+                     int32_t *slot);
+
+static void each_slot(const struct chooser *chooser,
+                      const struct assignor_assignment *owned,
+                      slot_fn *visit)
+{
+    for (int32_t i = 0; i < owned->range_count; i++) {
+        struct assignor_range range = owned->ranges[i];
+        for (int32_t p = range.first; p < range.first + range.count; p++) {
+            const struct placed_shard *shard = placement_shard(chooser->run, range.topic, p);
+            for (int32_t k = 0; k < chooser->wanted; k++) {
+                visit(chooser, shard, &slots_of(chooser, shard)[k]);
+            }
+        }
+    }
+}
+
+static void add_and_move(const struct chooser *chooser)
+{
+    const struct assignor_assignment *owned = placement_collect_planned(chooser->run);
+    for (int32_t i = 0; i < chooser->run->members_count; i++) {
+        each_slot(chooser, &owned[i], begin_turn);
+        /* New standbys come first, since they may restore the spread without a move. */
+        each_slot(chooser, &owned[i], fill);
+        each_slot(chooser, &owned[i], improve);
+        each_slot(chooser, &owned[i], end_turn);
+    }
+}
+
+/* ---- The step ---- */
+
+static struct chooser chooser_new(const struct placement_run *run)
+{
+    const struct placement_input *input = run->job->placement;
+    size_t weights_size = (size_t)run->members_count * sizeof(int64_t);
+    return (struct chooser){
+        .run = run,
+        .wanted = input->standbys,
+        .slots = placement_ints(run, run->shards_count * input->standbys, NO_MEMBER),
+        .pools = arena_alloc(run->scratch, (size_t)run->kinds_count * sizeof(struct pool)),
+        .room =
+            placement_ints(run, run->members_count, min(input->max_shards, LIMIT_STANDBY_SHARDS)),
+        .total = arena_alloc(run->scratch, weights_size),
+        .of_owner = arena_alloc(run->scratch, weights_size),
+    };
+}
+
+void placement_choose_standbys(const struct placement_run *run)
+{
+    struct plan_standbys *standbys = run->job->plan->standbys;
+    if (standbys == nullptr) {
+        return;
+    }
+    struct chooser chooser = chooser_new(run);
+    for (int32_t i = 0; i < run->members_count; i++) {
+        if (can_stand_by(run, i)) {
+            keep_all(&chooser, i);
+        }
+    }
+    /* A shard that seems to lack a standby may have one that this leader has not heard of. */
+    if (!run->job->placement->awaits_copies) {
+        add_and_move(&chooser);
+    }
+
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        const int32_t *slots = slots_of(&chooser, &run->shards[i]);
+        for (int32_t k = 0; k < chooser.wanted; k++) {
+            if (slots[k] != NO_MEMBER) {
+                placement_set_push(run, &standbys[slots[k]].after, &run->shards[i]);
+            }
+        }
+    }
+}
