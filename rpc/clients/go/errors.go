@@ -18,7 +18,7 @@ func (e Error) Error() string { return string(e) }
 // These errors may be wrapped, so test for them with [errors.Is].
 const (
 	// ErrShardLost means that the work must stop, because the shard or the lease is lost.
-	// Work that returns it, even wrapped, is not reported as failing.
+	// Work that was told to stop and returns it, even wrapped, is not reported as failing.
 	ErrShardLost Error = "roster: the shard is lost"
 
 	// ErrInvalidPosition means that Save got a value that the cluster cannot store.

@@ -31,7 +31,7 @@ func (m *member) notify(callback func()) {
 }
 
 func (m *member) invoke(callback func()) {
-	err := catchPanic(func() error {
+	err := isolate(func() error {
 		callback()
 		return nil
 	})

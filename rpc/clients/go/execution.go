@@ -100,6 +100,7 @@ func (m *member) run(s *ownedShard) {
 		return
 	}
 	m.counters.starts.Add(1)
+	err = errGoexit // unless the call returns
 	labels := pprof.Labels(groupLabel, m.Group, shardLabel, s.id)
 	pprof.Do(s.work.ctx, labels, func(ctx context.Context) {
 		err = catchPanic(func() error { return m.Work(ctx, s.work) })
@@ -109,15 +110,11 @@ func (m *member) run(s *ownedShard) {
 func (m *member) onWorkDone(s *ownedShard, err error) {
 	wasMine := s.work.IsMine() // It also ends the context if that is due, which the next check needs.
 	failure := err
-	if isInterruption(s.work.ctx, err) {
+	if !wasMine && isInterruption(s.work.ctx, err) {
 		failure = nil
 	}
 	if failure != nil {
 		m.announceFailure(m.workLog, s.id, failure)
-	} else if err != nil && wasMine {
-		// It may use a Shard of an earlier epoch, and would otherwise restart in silence for ever.
-		m.workLog.Warn("the work reports a lost shard, but still owns its own",
-			"shard", s.id, "error", err)
 	}
 
 	m.Lock()

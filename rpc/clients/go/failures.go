@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"strings"
@@ -28,6 +29,19 @@ func catchPanic(call func() error) (err error) {
 		}
 	}()
 	return call()
+}
+
+var errGoexit = errors.New("the function called runtime.Goexit")
+
+// isolate is like catchPanic, but the caller also outlasts runtime.Goexit, which nothing can stop.
+func isolate(call func() error) error {
+	result := make(chan error)
+	go func() {
+		err := errGoexit
+		defer func() { result <- err }()
+		err = catchPanic(call)
+	}()
+	return <-result
 }
 
 // failures counts the consecutive failures of the work on one shard.

@@ -198,7 +198,7 @@ func (w *Worker) syncRepeatedly(ctx context.Context, config ShardSync) {
 	}
 	retryDelay := minSyncBackoff
 	for round := 1; ctx.Err() == nil; round++ {
-		err := catchPanic(func() error {
+		err := isolate(func() error {
 			_, err := w.Client.SyncShards(ctx, config.Topic, config.List)
 			return err
 		})

@@ -67,7 +67,7 @@ func (t *tokenSource) run(call *tokenCall) {
 	ctx, cancel := context.WithTimeout(context.Background(), tokenTimeout)
 	defer cancel()
 	var token string
-	err := catchPanic(func() (err error) {
+	err := isolate(func() (err error) {
 		token, err = t.provider(ctx)
 		return err
 	})

@@ -99,7 +99,7 @@ func (m *member) closeWarmups() {
 }
 
 func (m *member) runWarmup(w *warmup, shard IncomingShard) {
-	err := catchPanic(func() error { return m.Prepare(w.pending, shard) })
+	err := isolate(func() error { return m.Prepare(w.pending, shard) })
 	if err != nil && !errors.Is(err, w.pending.Err()) {
 		m.workLog.Error("Prepare failed", "shard", shard.ID, "error", err)
 	}

@@ -28,8 +28,8 @@ const (
 // WorkFunc works on one shard. It must return soon after its context has ended. If it runs past the
 // lease, THE PROCESS IS KILLED. If it returns while the shard stays here, it is called again.
 //
-// Errors and panics are logged and reported to the cluster, except for [ErrShardLost] and the
-// context's own error.
+// Errors, panics and runtime.Goexit are logged and reported to the cluster. Once the work must
+// stop, [ErrShardLost] and the context's own error are not.
 type WorkFunc func(context.Context, Shard) error
 
 // Worker keeps a process in a group. The fields after Topics are optional. Do not change or copy a

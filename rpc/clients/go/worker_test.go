@@ -51,21 +51,26 @@ func TestWorkIsCalledAgainAfterABackOff(t *testing.T) {
 }
 
 func TestAWrappedErrShardLostIsNoFailure(t *testing.T) {
+	err := fmt.Errorf("%w: %w", errors.New("storing a page"), roster.ErrShardLost)
+	expect(t, matches(failWhenStopped(t, err), "the work failed"), false)
+}
+
+// failWhenStopped returns the transcript of work that returns err after it was told to stop.
+func failWhenStopped(t *testing.T, err error) *proxy {
 	proxy, worker := startProxied(t)
-	runTwice(t, worker, func(roster.Shard) error {
-		return fmt.Errorf("%w: %w", errors.New("storing a page"), roster.ErrShardLost)
-	})
-	expect(t, matches(proxy, `"last_error":"storing a page|the work failed`), false)
-	expectMatch(t, proxy, "still owns.*storing a page")
-	expect(t, worker.Status().Ready, true)
+	ctx, stop := context.WithCancel(background)
+	worker.Work = func(ctx context.Context, _ roster.Shard) error {
+		stop()
+		<-ctx.Done()
+		return err
+	}
+	expect(t, worker.Run(ctx), nil)
+	return proxy
 }
 
 func TestErrShardLostDoesNotHideAJoinedFailure(t *testing.T) {
-	proxy, worker := startProxied(t)
-	runTwice(t, worker, func(roster.Shard) error {
-		return fmt.Errorf("storing a page: %w", errors.Join(roster.ErrShardLost, errors.New("no disk")))
-	})
-	expectMatch(t, proxy, `"last_error":"storing a page.*no disk`)
+	err := fmt.Errorf("storing a page: %w", errors.Join(roster.ErrShardLost, errors.New("no disk")))
+	expectMatch(t, failWhenStopped(t, err), "the work failed.*no disk")
 }
 
 func TestShardsWaitForTheNextWorkerOfAName(t *testing.T) {

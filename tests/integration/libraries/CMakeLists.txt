@@ -1,6 +1,7 @@
 # The Python library and the conformance suite. test_libraries.py has all four libraries.
 set(clients ${PROJECT_SOURCE_DIR}/rpc/clients)
-set(files client docstrings errors exit fakes holds offsets probes topics wait_for watchdog worker)
+set(files abnormal_ends client docstrings errors exit fakes holds offsets probes topics wait_for
+    watchdog worker)
 list(TRANSFORM files REPLACE ".+" "${clients}/python/tests/test_\\0.py")
 python_test(libraries.python integration ${files})
 python_test(libraries.processes integration ${clients}/python/tests/test_processes.py)

@@ -114,14 +114,11 @@ class Execution {
   #recordOutcome(run, error) {
     const { shard } = run;
     const { events } = this.#member;
-    const failure = isInterruption(error, run.signal) ? undefined : error;
-    const fields = { shard: shard.id, err: error };
+    const hasObeyedStop = !run.mayContinue() && isInterruption(error, run.signal);
+    const failure = hasObeyedStop ? undefined : error;
     if (failure) {
       events.counters.failureCount++;
-      events.reportErrorOfWork(fields, `the work on ${shard.id} failed`);
-    } else if (error && run.mayContinue()) {
-      // It may use a shard of an earlier epoch, and would otherwise restart in silence for ever.
-      events.warnOfWork(fields, `the work reports a lost shard, but still owns ${shard.id}`);
+      events.reportErrorOfWork({ shard: shard.id, err: error }, `the work on ${shard.id} failed`);
     }
     if (shard.failures.hasRecovered()) {
       events.hasSucceeded = true;

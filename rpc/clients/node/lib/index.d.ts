@@ -37,8 +37,8 @@ export class NameTakenError extends RequestError {}
 export class SyncConflictError extends RequestError {}
 
 /**
- * The shard or the lease is lost. Work that throws this, even as the `cause` of another error, is
- * not reported as failing.
+ * The shard or the lease is lost. Work that was told to stop and throws this, even as the `cause`
+ * of another error, is not reported as failing.
  */
 export class ShardLostError extends RosterError {}
 

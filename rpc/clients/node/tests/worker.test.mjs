@@ -54,13 +54,26 @@ test('a new call of the work does not revive the shard of the previous call', as
 
 test('a wrapped ShardLostError is no failure', async (t) => {
   const proxy = await startProxy(t);
-  await runTwice(proxy.client, () => {
-    throw new Error('storing a page', { cause: new AggregateError([new ShardLostError()]) });
+  const worker = newWorker(proxy.client, {
+    async work(shard) {
+      worker.stop();
+      await idle(shard);
+      throw new Error('storing a page', { cause: new AggregateError([new ShardLostError()]) });
+    },
   });
+  await worker.run();
   assert.deepEqual(failureReports(proxy), []);
   assert.doesNotMatch(proxy.log.join(), /failed/);
-  assert.match(proxy.log.join(), /still owns.*storing a page/);
 });
+
+for (const thrown of [undefined, 'text', AbortSignal.abort().reason, new ShardLostError()]) {
+  test(`work that was not told to stop fails if it rejects with ${thrown}`, async (t) => {
+    const proxy = await startProxy(t);
+    await runTwice(proxy.client, () => Promise.reject(thrown));
+    assert.match(proxy.log.join(), /the work on bots\/alice failed/);
+    assert.equal(failureReports(proxy)[0].count, 1);
+  });
+}
 
 test('a signal or disposal hands the shards over', async (t) => {
   const { client } = await start(t);

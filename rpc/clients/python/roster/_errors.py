@@ -54,8 +54,9 @@ class SyncConflictError(RequestError):
 class ShardLostError(RosterError):
     """The shard or the lease was lost before an offset was confirmed. It may still be stored.
 
-    Let it end the work function. It is not reported as failing work, even if another exception
-    wraps it with `raise ... from`. Raise it yourself to give up a record of `roster.kinesis`.
+    Let it end the work function. Once `is_mine` is false, it is not reported as failing work, even
+    if another exception wraps it with `raise ... from`. Raise it yourself then to give up a record
+    of `roster.kinesis`.
     """
 
 

@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection
 from typing import Any
 
 from ._log_queue import queued_log
-from ._runtime import log, spawn
+from ._runtime import log, spawn, without_exit
 from ._warmup import IncomingShard
 
 ShardsCallback = Callable[[list[str]], object]
@@ -77,7 +77,8 @@ class Events:
         if not inspect.iscoroutine(result):
             return result
         if self.loop:
-            return asyncio.run_coroutine_threadsafe(result, self.loop).result()
+            guarded = without_exit(lambda: result)
+            return asyncio.run_coroutine_threadsafe(guarded, self.loop).result()
         return asyncio.run(result)
 
 

@@ -14,7 +14,7 @@ from . import _signals
 from ._callers import Callers, Frames, awaited_frames
 from ._handle import TaskShard, ThreadShard
 from ._owned_shard import OwnedShard
-from ._runtime import now, spawn
+from ._runtime import now, spawn, without_exit
 lazy from ._member import Member
 
 STANDARD_LIBRARY = os.path.dirname(inspect.__file__) + os.sep
@@ -91,18 +91,20 @@ class Execution:
         self.task.add_done_callback(self.end_task)
 
     def end_task(self, task: asyncio.Task[None]) -> None:
-        self.member.work_ended(self.handle, None if task.cancelled() else task.exception())
+        failure = None
+        try:
+            task.result()
+        except BaseException as error:  # Unlike task.exception(), this includes a cancellation.
+            failure = error
+        self.member.work_ended(self.handle, failure)
 
     async def run_task(self) -> None:
         _signals.is_in_work.set(True)
         callers = Callers()
         callers.begin()
         self.handle.callers = callers
-        try:
-            if self.handle.may_run():
-                await self.work(self.handle)
-        except SystemExit as error:  # It would stop the event loop, with the work on all shards.
-            raise RuntimeError(f"the work called sys.exit({error.code!r})") from error
+        if self.handle.may_run():
+            await without_exit(lambda: self.work(self.handle))
 
     def frames(self, threads: dict[int, FrameType], is_loop_blocked: bool = False) -> Frames:
         """Returns the stack of the work, outermost frame first. Any thread may call it."""

@@ -601,8 +601,10 @@ class Member:
                 yield shard
 
     def work_ended(self, handle: Handle, error: BaseException | None) -> None:
-        if is_shard_lost(error):
-            self.log_loss(handle, error)
+        is_interruption = is_shard_lost(error) or isinstance(error, asyncio.CancelledError)
+        if is_interruption and self.was_told_to_stop(handle):
+            log.info("the work on %s has stopped: %r", handle.id, error)
+            error = None
         elif error is not None:
             log.error("the work on %s failed", handle.id, exc_info=error)
             self.history.last_error = error
@@ -618,13 +620,15 @@ class Member:
             finally:
                 self.ending.release()
 
+    def was_told_to_stop(self, handle: Handle) -> bool:
+        if not handle.may_run():
+            return True
+        # Without the lock, a new lease is seen before the stop() for the pause that it ends.
+        with self.turn(), self.lock:
+            return not handle.may_run()
+
     def note_end(self, handle: Handle, error: BaseException | None) -> None:
         shard = handle.shard
-        # A lost shard is no fault of the work. It counts as a return after a request to stop.
-        is_lost = is_shard_lost(error)
-        if is_lost:
-            error = None
-
         was_told_to_stop = not handle.may_run()  # also by its own finish
         handle.stop()
         shard.work = None
@@ -632,7 +636,7 @@ class Member:
         self.note_activity(shard)
 
         was_stopped = was_told_to_stop and not shard.is_finished
-        ended_by_itself = not was_stopped and not is_lost
+        ended_by_itself = not was_stopped
         self.note_recovery(execution)  # It may have recovered since the last heartbeat.
         if error is None:
             self.clear_failures(shard)
@@ -657,15 +661,6 @@ class Member:
     def delay_restart(self, shard: OwnedShard) -> None:
         backoff_s = BACKOFF_S * 2 ** max(shard.failures - 1, 0)
         shard.restart_at = now() + min(backoff_s, MAX_BACKOFF_S)
-
-    def log_loss(self, shard: Handle, error: BaseException | None) -> None:
-        if shard.may_run():
-            # It may use a shard of an earlier epoch, and would otherwise restart in silence.
-            log.warning(
-                "the work reports a lost shard, but still owns %s", shard.id, exc_info=error
-            )
-        else:
-            log.info("the work on %s has stopped: %s", shard.id, error)
 
     def add_failure(self, shard: OwnedShard, error: BaseException) -> None:
         text = "".join(traceback.format_exception_only(type(error), error)).strip()

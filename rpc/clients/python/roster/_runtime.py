@@ -4,7 +4,7 @@ import logging
 import math
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 
 CLOCK = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
 log = logging.getLogger("roster")
@@ -29,3 +29,15 @@ def spawn(name: str, task: Callable[[], object]) -> threading.Thread:
     thread = threading.Thread(target=task, name=f"roster-{name}", daemon=True)
     thread.start()
     return thread
+
+
+async def without_exit[T](function: Callable[[], Awaitable[T]]) -> T:
+    """Awaits the application's code, and converts the errors that would stop the event loop."""
+    try:
+        return await function()
+    except SystemExit as error:
+        raise RuntimeError(f"the function called sys.exit({error.code!r})") from error
+    except KeyboardInterrupt as error:
+        if threading.current_thread() is threading.main_thread():
+            raise  # It may be Ctrl-C, which must end the program.
+        raise RuntimeError("the function raised KeyboardInterrupt") from error

@@ -409,13 +409,24 @@ class Worker:
     def _run(self) -> None:
         try:
             if is_async(self._config.work) and not self._events.loop:
-                asyncio.run(self._run_with_own_loop())
+                self._run_own_loop()
             else:
                 self._run_sessions()
         finally:
             host.on_end(self, has_failed=self._error is not None)
 
-    async def _run_with_own_loop(self) -> None:
+    def _run_own_loop(self) -> None:
+        with asyncio.Runner() as runner:
+            loop = runner.get_loop()
+            sessions = loop.create_task(self._await_sessions())
+            while not sessions.done():
+                try:
+                    loop.run_until_complete(sessions)
+                except SystemExit, KeyboardInterrupt:
+                    # In any task that the work has started, these stop the loop of all shards.
+                    log.exception("a task of the work has tried to exit")
+
+    async def _await_sessions(self) -> None:
         loop = asyncio.get_running_loop()
         loop.set_default_executor(DaemonExecutor())
         self._events.loop = loop
@@ -472,7 +483,7 @@ class Worker:
         while not stopping.is_set():
             try:
                 self._client.sync_shards(topic, lambda: self._events.result_of(list_shards))
-            except Exception as error:
+            except BaseException as error:
                 if stopping.is_set():
                     return  # The application may have closed its database or event loop.
                 log.exception("could not sync the shards of %s", topic)

@@ -94,14 +94,18 @@ def test_work_that_fails_or_returns_is_called_again(client, caplog):
 
 
 @pytest.mark.parametrize("is_wrapped", [False, True])
-def test_a_lost_shard_is_not_failing_work(client, is_wrapped, caplog):
-    def work(_shard):
+def test_a_lost_shard_is_not_failing_work(client, is_wrapped):
+    started = threading.Event()
+
+    def work(shard):
+        started.set()
+        idle(shard)
         if is_wrapped:
             raise RuntimeError("could not save the batch") from roster.ShardLostError()
         raise roster.ShardLostError()
 
     with spy_on_requests(client) as requests, new_worker(client, work) as worker:
-        wait_until(lambda: "but still owns" in caplog.text)
+        assert started.wait(LONG_S)
     assert worker.status().ready
     assert worker.status().last_error is None
     assert not any(heartbeat["failures"] for heartbeat in heartbeats(requests))

@@ -84,7 +84,7 @@ final class Events {
   void leaseExpired(Collection<String> running) {
     var ids = sorted(running);
     if (handlesLeaseExpiry() && !ids.isEmpty()) {
-      threads.spawn("callback", () -> onLeaseExpired.accept(ids));
+      threads.spawn("callback", () -> call(() -> onLeaseExpired.accept(ids)));
     }
   }
 
@@ -112,6 +112,14 @@ final class Events {
     info(event + summarize(ids));
     if (callback != null) {
       enqueue(() -> callback.accept(ids));
+    }
+  }
+
+  private void call(Runnable callback) {
+    try {
+      callback.run();
+    } catch (Throwable error) {
+      warnNow("a callback failed", error);
     }
   }
 

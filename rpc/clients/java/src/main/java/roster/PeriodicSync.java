@@ -33,8 +33,16 @@ record PeriodicSync(String topic, long intervalMs, Round round) {
         backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
       }
       context.unsyncedTopics.remove(topic);
+      sleep(delayMs, isShutdown);
+    }
+  }
+
+  /** Only a shutdown ends it early. An interrupt that the lister has left set must not. */
+  private static void sleep(long delayMs, BooleanSupplier isShutdown) {
+    long endMs = Clock.nowMs() + delayMs;
+    while (!isShutdown.getAsBoolean() && Clock.nowMs() < endMs) {
       try {
-        Thread.sleep(delayMs);
+        Thread.sleep(Math.max(endMs - Clock.nowMs(), 0));
       } catch (InterruptedException ignored) {
         // The loop checks whether this was a shutdown.
       }

@@ -7,8 +7,8 @@ import java.util.Set;
 /**
  * The worker has lost the shard or its lease, so a commit could not be confirmed.
  *
- * <p>Let this exception end the work. It does not count as a failure, even as the cause of another
- * exception.
+ * <p>Let this exception end the work. Once {@link Shard#isMine} is false, it does not count as a
+ * failure, even as the cause of another exception.
  */
 public final class ShardLostException extends RosterException {
   private static final long serialVersionUID = 1;

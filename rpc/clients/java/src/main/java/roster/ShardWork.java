@@ -80,14 +80,11 @@ final class ShardWork extends ShardHandle {
         context.work.run(this);
       }
     } catch (Throwable error) {
-      isLost = ShardLostException.isCauseOf(error);
+      isLost = stop.isRaised() && ShardLostException.isCauseOf(error);
       if (!isLost) {
         failure = error;
         events.lastError = error;
         events.warnNow("the work on %s failed".formatted(id()), error);
-      } else if (!stop.isRaised()) {
-        // It may use a Shard of an earlier epoch, and would otherwise restart in silence for ever.
-        events.warnNow("the work reports a lost shard, but still owns " + id(), error);
       } else if (error.getSuppressed().length > 0) {
         events.warnNow("the work on %s has stopped with further errors".formatted(id()), error);
       }

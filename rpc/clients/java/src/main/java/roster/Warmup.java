@@ -106,6 +106,7 @@ final class Warmup {
 
   private void run(Move move) {
     call("prepare", member.context.prepare, move.shard);
+    Thread.interrupted(); // An interrupt that prepare has left set would make discard fail.
     move.isReady = true;
     member.wakeup();
     if (move.isClaimed.join()) {
