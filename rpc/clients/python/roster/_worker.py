@@ -13,7 +13,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from functools import partial
 from typing import Literal
 
-from . import _at_exit, _children, _signals, _watchdog
+from . import _at_exit, _children, _reloader, _signals, _watchdog
 from ._client import Client
 from ._errors import NotOwnerError
 from ._events import Events, ShardsCallback, WarmupCallback
@@ -207,6 +207,7 @@ class Worker:
 
         Call it after the server has installed its signal handlers. Gunicorn has done so when it
         loads the application, unless it has `--preload`, and when it calls `post_worker_init`.
+        In the parent process of Flask's reloader, the worker leaves again by itself.
 
         Raises:
             RuntimeError: The worker is running.
@@ -217,6 +218,7 @@ class Worker:
             self._start(loop=None)
             stack.callback(self.close)
             stack.callback(self._leave_after_server)
+            spawn("reloader", partial(_reloader.leave_in_parent, self._leave, self._stopping))
             atexit.register(stack.pop_all().close)
 
     def stop(self) -> None:

@@ -223,6 +223,51 @@ def test_a_worker_that_gunicorn_has_preloaded_works_in_the_master(client, serve)
     assert "Traceback" not in output
 
 
+@pytest.mark.parametrize(
+    "command", [["site_app.py"], ["-m", "flask", "--app=site_app", "run", "--debug", "--port=0"]]
+)
+def test_after_a_reload_of_flask_all_shards_run_the_new_code(
+    node, client, tmp_path, monkeypatch, command
+):
+    monkeypatch.chdir(tmp_path)
+    # The worker of the reloader's parent has all shards by the time that the reloader begins.
+    write_flask_readme("worker.start_in_server()\nwait_in_parent(worker)")
+    app = Path("site_app.py")
+    code = app.read_text().replace("import work", "import wait_in_parent, work")
+    app.write_text(f'{code}if __name__ == "__main__":\n    app.run(port=0, debug=True)\n')
+    bots = """
+import os, pathlib, time
+
+def wait_in_parent(worker):
+    while "WERKZEUG_RUN_MAIN" not in os.environ and not worker.shards():
+        time.sleep(0.01)
+
+def work(shard):
+    while shard.sleep(0.01):
+        pathlib.Path(f"{shard.name}.VERSION").write_text(str(os.getpid()))
+"""
+    Path("bots.py").write_text(bots.replace("VERSION", "old"))
+    environment = {**os.environ, "ROSTER": node.workers}
+    with subprocess.Popen([sys.executable, *command], env=environment, process_group=0) as parent:
+
+        def is_in_child(version):
+            pids = [path.read_text() for path in Path().glob(f"*.{version}")]
+            return len(pids) == 2 and all(pid not in ("", str(parent.pid)) for pid in pids)
+
+        def has_reloaded():
+            if not any(Path().glob("*.loaded")):
+                Path("bots.py").touch()  # The reloader misses a change before its first look.
+            return is_in_child("newer")
+
+        try:
+            wait_until(lambda: is_in_child("old"))
+            newer = bots.replace("VERSION", "newer") + 'pathlib.Path("bots.loaded").touch()'
+            Path("bots.py").write_text(newer)
+            wait_until(has_reloaded)
+        finally:
+            os.killpg(parent.pid, signal.SIGKILL)
+
+
 def test_without_a_servers_handler_sigterm_ends_the_process_after_the_handover(node, client):
     program = """
 import signal, sys, time, roster
