@@ -37,11 +37,11 @@ func (m *member) heartbeat() outcome {
 	isUrgent := m.takeWakeup()
 	body := m.nextHeartbeat()
 
-	// Of the time until work must stop, the long poll takes half and its timeout a quarter.
-	// That leaves a quarter for another node.
-	left := clamp(0, m.lease.stopAt-sentAt, 2*maxWait)
-	wait := clamp(0, m.leaveDeadline-sentAt, left/2)
-	timeout := max(left/4, minHeartbeatTimeout)
+	// Of the time until work must stop, the long poll takes a quarter, and so does its timeout.
+	// An outage can begin two polls into a lease, so longer ones would let a short one pause work.
+	left := clamp(0, m.lease.stopAt-sentAt, 4*maxWait)
+	wait := clamp(0, m.leaveDeadline-sentAt, left/4)
+	timeout := clamp(minHeartbeatTimeout, left/4, maxWait/2)
 	if left == 0 {
 		timeout = requestTimeout
 	}

@@ -123,6 +123,7 @@ BUGS = [
     ("listing", "listing", "planned the change", TOPICS, '"PUT", self.path', '"POST", self.path'),
     ("listing", "listing", "empty listing", TOPICS, 'return {"names"', 'raise {"names"'),
     ("late", "lease", "after the end", MEMBER, "response.body, sent_at", "response.body, now()"),
+    ("brief", "poll", "has stopped", MEMBER, "left_s / 4, MAX_WAIT_S)", "left_s / 2, MAX_WAIT_S)"),
     ("outage", "lease", "makes steps", MEMBER, '["valid_ms"] / 1000', '["valid_ms"] / 10'),
     ("outage", "pause", "has exited", MEMBER, "default=0", "default=self.lease.end"),
     ("late", "resync", "versions", HEARTBEAT, "0 if joins(member, sent_at) else ", ""),

@@ -320,13 +320,14 @@ class Member extends EventEmitter {
   }
 
   async #heartbeat(batch) {
-    // Of the time until work must stop, the long poll takes half and its timeout a quarter.
-    // That leaves a quarter for another node.
+    // Of the time until work must stop, the long poll takes a quarter, and so does its timeout.
+    // An outage can begin two polls into a lease, so longer ones would let a short one pause work.
     const sentAt = now();
-    const leftMs = Math.min(Math.max(this.lease.stopAt - sentAt, 0), 2 * MAX_WAIT_MS);
+    const leftMs = Math.min(Math.max(this.lease.stopAt - sentAt, 0), 4 * MAX_WAIT_MS);
     const mayWait = !this.#isUrgent && !batch.isPartial;
-    const waitMs = mayWait ? Math.floor(leftMs / 2) : 0;
-    const timeoutMs = leftMs > 0 ? Math.max(leftMs / 4, MIN_TIMEOUT_MS) : TIMEOUT_MS;
+    const waitMs = mayWait ? Math.floor(leftMs / 4) : 0;
+    const responseMs = Math.min(Math.max(leftMs / 4, MIN_TIMEOUT_MS), MAX_WAIT_MS / 2);
+    const timeoutMs = leftMs > 0 ? responseMs : TIMEOUT_MS;
     const body = buildHeartbeat(this, batch.offsets, waitMs);
     this.#isUrgent = batch.isPartial;
 

@@ -373,17 +373,17 @@ class Member:
     def plan_wait(self, sent_at: float, is_urgent: bool) -> tuple[float, float]:
         """Returns the length of the long poll, and the timeout of the whole request.
 
-        Of the time until work must stop, the long poll takes half and the response a quarter.
-        That leaves a quarter for a retry at another node.
+        Of the time until work must stop, the long poll takes a quarter, and so does the response.
+        An outage can begin two polls into a lease, so longer ones would let a short one pause work.
         """
-        left_s = min(self.lease.stop_at - sent_at, 2 * MAX_WAIT_S)
+        left_s = self.lease.stop_at - sent_at
         if left_s <= 0:
             return 0, TIMEOUT_S
-        response_s = max(left_s / 4, 1)
+        response_s = max(min(left_s / 4, MAX_WAIT_S / 2), 1)
         if is_urgent:
             return 0, response_s
 
-        wait_s = left_s / 2
+        wait_s = min(left_s / 4, MAX_WAIT_S)
         # Only a response restarts failed work, so one must come when its back-off ends.
         for shard in self.shards.values():
             if shard.failures and self.awaits_work(shard):

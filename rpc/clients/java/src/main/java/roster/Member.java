@@ -463,11 +463,11 @@ final class Member {
       heartbeat.put("stalled", stalled);
     }
 
-    // Of the time until the work must stop, the long poll takes half and its response a quarter.
-    // That leaves a quarter for trying another node.
-    int leftMs = Math.clamp(lease.stopAtMs() - nowMs, 0, 2 * Nodes.MAX_WAIT_MS);
+    // Of the time until work must stop, the long poll takes a quarter, and so does its timeout.
+    // An outage can begin two polls into a lease, so longer ones would let a short one pause work.
+    int leftMs = Math.clamp(lease.stopAtMs() - nowMs, 0, 4 * Nodes.MAX_WAIT_MS);
     boolean mayWait = !isUrgent && !report.hasDeferredOffsets();
-    int maxWaitMs = (int) Math.min(leftMs / 2, Math.max(heartbeatsEndMs - nowMs, 0));
+    int maxWaitMs = (int) Math.min(leftMs / 4, Math.max(heartbeatsEndMs - nowMs, 0));
     int waitMs = mayWait ? maxWaitMs : 0;
     int timeoutMs = waitMs + responseTimeoutMs(leftMs);
     heartbeat.put("wait_ms", waitMs);
@@ -503,7 +503,7 @@ final class Member {
     if (leftMs == 0) {
       return Nodes.TIMEOUT_MS;
     }
-    return Math.max(leftMs / 4, MIN_RESPONSE_TIMEOUT_MS);
+    return Math.clamp(leftMs / 4, MIN_RESPONSE_TIMEOUT_MS, Nodes.MAX_WAIT_MS / 2);
   }
 
   private Map<String, Object> membershipFields(long nowMs) {
