@@ -34,11 +34,10 @@ func (m *member) forgetStoppedShards() {
 		hasUnsentFinish := s.isFinished && s.finishSeq != m.sentSeq
 		hasMoreToSend := s.isUnacked() || s.isRewritten || hasUnsentFinish
 		if !hasMoreToSend {
-			delete(m.shards, id)
 			revoked = append(revoked, id)
 		}
 	}
-	m.noteReleased(revoked)
+	m.forget(revoked)
 }
 
 func (m *member) noteReleased(ids []string) {
@@ -46,6 +45,17 @@ func (m *member) noteReleased(ids []string) {
 		m.lingerUntil = now() + lingerTime
 	}
 	m.announce("revoked", ids, m.OnRevoked)
+}
+
+func (m *member) forget(ids []string) {
+	m.noteReleased(ids)
+	for _, id := range ids {
+		ownerEpoch := m.shards[id].ownerEpoch
+		delete(m.shards, id)
+		if m.Unload != nil {
+			m.notify(func() { m.Unload(id, ownerEpoch) })
+		}
+	}
 }
 
 func (m *member) startIdleShards() {

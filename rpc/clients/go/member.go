@@ -115,8 +115,7 @@ func (m *member) runSession(ctx context.Context) error {
 	m.commitLastOffsets()
 	m.warnOfUncommittedOffsets()
 	m.stopLeaseTimer()
-	m.noteReleased(sortedKeys(m.shards))
-	clear(m.shards)
+	m.forget(sortedKeys(m.shards))
 	m.Unlock()
 
 	// The cluster may learn of the last releases only from the deletion, so they count from there.

@@ -92,6 +92,11 @@ type Worker struct {
 	OnRevoked    func(shardIDs []string) // after their work and holds have ended
 	OnLeaderLost func()                  // once per outage, when a heartbeat reaches no leader
 
+	// Unload gets a shard that this worker has lost for good, after its work and holds have ended.
+	// A pause does not call it, so drop the shard's state here. It runs like the callbacks above,
+	// and may overlap with the work under a later owner epoch.
+	Unload func(shardID string, ownerEpoch int64)
+
 	// OnLeaseExpired replaces the kill, and gets the shards whose work or holds have outlived their
 	// lease. Another worker may then work on them AT THE SAME TIME, so all writes must be fenced.
 	OnLeaseExpired func(shardIDs []string)

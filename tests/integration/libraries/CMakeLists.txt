@@ -11,7 +11,7 @@ python_test(libraries.routing integration ${clients}/python/tests/test_routing.p
 python_test(libraries.stalls integration ${clients}/python/tests/test_stalls.py)
 add_test(NAME libraries.conformance COMMAND ${ROSTER_PYTHON} ${clients}/conformance/run
     -- ${ROSTER_PYTHON} ${clients}/python/tests/counter.py)
-python_test(libraries.page integration test_page.py test_readme.py)
+python_test(libraries.page integration test_page.py test_readme.py test_stateful.py)
 set_tests_properties(libraries.page libraries.python libraries.processes libraries.conformance
     libraries.leases libraries.routing libraries.stalls PROPERTIES TIMEOUT 600 LABELS integration
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;PYTHONPATH=${clients}/python")

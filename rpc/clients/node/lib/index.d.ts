@@ -355,6 +355,11 @@ export interface WorkerOptions {
   onAssigned?: ((shards: string[]) => void) | undefined;
   /** Gets the ids of shards that were given up, after their work and holds have ended. */
   onRevoked?: ((shards: string[]) => void) | undefined;
+  /**
+   * Gets a shard that this worker has lost for good, after its work and holds have ended. A pause
+   * does not call it, so drop the shard's state here. It may overlap with a later epoch's work.
+   */
+  unload?: ((id: string, ownerEpoch: number) => unknown) | undefined;
   /** Called once per outage, when a heartbeat reaches no leader. */
   onLeaderLost?: (() => void) | undefined;
   /**

@@ -441,11 +441,15 @@ class Member extends EventEmitter {
   }
 
   #forget(ids) {
+    const shards = ids.map((id) => this.shards.get(id));
     for (const id of ids) {
       this.shards.delete(id);
       this.releasedAt = performance.now();
     }
     this.events.announce('revoked', 'onRevoked', ids);
+    for (const { id, ownerEpoch } of shards) {
+      this.events.notify('unload', [id, ownerEpoch], { shard: id });
+    }
   }
 
   #reachLeader(isFirst) {

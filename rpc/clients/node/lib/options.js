@@ -21,6 +21,7 @@ const TYPES = {
   syncShards: 'array',
   prepare: 'function',
   discard: 'function',
+  unload: 'function',
   onAssigned: 'function',
   onRevoked: 'function',
   onLeaderLost: 'function',

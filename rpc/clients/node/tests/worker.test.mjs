@@ -11,6 +11,7 @@ import {
   runScripted,
   serve,
   start,
+  startFakeNode,
   startProxy,
   until,
   whileRunning,
@@ -293,4 +294,31 @@ test('a worker with an address stays for a second after its last release', async
   const onRevoked = () => (revokedAt = performance.now());
   await runScripted(t, { address: 'a:80', onRevoked }, (_, worker) => worker.stop());
   assert.ok(performance.now() - revokedAt > 990); // A timer may be slightly early.
+});
+
+test('unload follows each owner epoch, and no pause', async (t) => {
+  const node = await startFakeNode(t);
+  const unloaded = [];
+  let isWorking = false;
+  const worker = newWorker(node.client, {
+    async work(shard) {
+      isWorking = true;
+      await idle(shard);
+      isWorking = false;
+    },
+    onLeaseExpired() {},
+    unload: (id, ownerEpoch) => unloaded.push(`${id} ${ownerEpoch}`),
+  });
+  await whileRunning(worker, async () => {
+    await until(() => isWorking);
+    node.body.valid_ms = 1;
+    await until(() => !isWorking);
+    delete node.body.valid_ms;
+    await until(() => isWorking);
+    assert.deepEqual(unloaded, []);
+
+    node.body.shards['bots/alice'].owner_epoch = 2;
+    await until(() => unloaded.length > 0 && isWorking);
+  });
+  assert.deepEqual(unloaded, ['bots/alice 1', 'bots/alice 2']);
 });

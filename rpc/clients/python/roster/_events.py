@@ -24,6 +24,7 @@ class Events:
     on_lease_expired: ShardsCallback | None
     prepare: WarmupCallback | None
     discard: WarmupCallback | None
+    unload: Callable[[str, int], object] | None
     loop: asyncio.AbstractEventLoop | None = None  # for `async def` callbacks
     pending: queue.SimpleQueue[Callable[[], None] | None] = dataclasses.field(
         default_factory=queue.SimpleQueue
@@ -34,10 +35,15 @@ class Events:
             queued_log.info("assigned: %s", summary(shards))
             self.pending.put(lambda: self.call(self.on_assigned, sorted(shards)))
 
-    def revoked(self, shards: list[str]) -> None:
-        if shards:
-            queued_log.info("revoked: %s", summary(shards))
-            self.pending.put(lambda: self.call(self.on_revoked, sorted(shards)))
+    def revoked(self, owner_epochs: dict[str, int]) -> None:
+        if owner_epochs:
+            queued_log.info("revoked: %s", summary(owner_epochs))
+            self.pending.put(lambda: self.call_for_revoked(owner_epochs))
+
+    def call_for_revoked(self, owner_epochs: dict[str, int]) -> None:
+        self.call(self.on_revoked, sorted(owner_epochs))
+        for shard_id, owner_epoch in owner_epochs.items():
+            self.call(self.unload, shard_id, owner_epoch)
 
     def stalled(self, shards: list[str], stall_threshold_ms: int) -> None:
         if shards:

@@ -222,7 +222,7 @@ class Member:
         try:
             self.commit_last_offsets()
         finally:
-            self.events.revoked(list(self.shards))
+            self.events.revoked({shard.id: shard.owner_epoch for shard in self.shards.values()})
             self.leave_group()
         with self.lock:
             self.note_ownership()
@@ -521,9 +521,9 @@ class Member:
         self.delay_restart(shard)
         self.wakeup()
 
-    def revoke_shards(self) -> list[str]:
-        """Stops the work on shards that must go. Forgets and returns those that are done."""
-        done = []
+    def revoke_shards(self) -> dict[str, int]:
+        """Stops the work on shards that must go. Returns the epochs of those that it forgets."""
+        done = {}
         for shard in list(self.shards.values()):
             if self.is_assigned(shard) and not self.is_leaving:
                 continue
@@ -533,7 +533,7 @@ class Member:
             has_more_to_send = shard.is_uncommitted() or shard.is_rewritten or has_unsent_finish
             if not shard.is_busy() and not has_more_to_send:
                 del self.shards[shard.id]
-                done.append(shard.id)
+                done[shard.id] = shard.owner_epoch
         return done
 
     def add_shards(self) -> list[str]:

@@ -74,6 +74,9 @@ class Worker:
         discard: Follows `prepare` if the shard is not assigned after all. For one shard,
             `prepare`, `discard` and `work` never overlap.
         prepare_timeout: How long a move waits for `prepare`.
+        unload: Gets a shard's id and owner epoch when this worker has lost it for good, and its
+            work and holds have ended. A pause does not call it, so drop the shard's state here.
+            Like the `on_` callbacks, it may overlap with the work under a later epoch.
         sync_shards: For each topic to keep equal to a list, the function that returns the list.
             The worker calls `Client.sync_shards` with it at the start and then repeatedly.
             A failure is logged, and retried after a back-off. Every worker may have this option.
@@ -105,6 +108,7 @@ class Worker:
         prepare: WarmupCallback | None = None,
         discard: WarmupCallback | None = None,
         prepare_timeout: float = 60,
+        unload: Callable[[str, int], object] | None = None,
         sync_shards: Mapping[str, ListShards] | None = None,
         sync_interval: float = 30,
         on_assigned: ShardsCallback | None = None,
@@ -139,7 +143,7 @@ class Worker:
         self._config = Config(group, join_fields, work, to_ms("restart_timeout", restart_timeout))
         self._drain_ms = to_ms("drain_timeout", drain_timeout)
         self._events = Events(
-            on_assigned, on_revoked, on_leader_lost, on_lease_expired, prepare, discard
+            on_assigned, on_revoked, on_leader_lost, on_lease_expired, prepare, discard, unload
         )
         self._history = History(unsynced_topics=set(self._synced_topics))
         self._member = self._new_member()

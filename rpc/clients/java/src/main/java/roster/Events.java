@@ -5,6 +5,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.ObjLongConsumer;
 
 /**
  * What a worker tells the application: logs, callbacks and the last error. Lines are queued, except
@@ -22,6 +23,7 @@ final class Events {
   // Each callback may be null.
   private final Consumer<List<String>> onAssigned;
   private final Consumer<List<String>> onRevoked;
+  private final ObjLongConsumer<String> unload;
   private final Consumer<List<String>> onLeaseExpired;
   private final Runnable onLeaderLost;
   private final Consumer<RosterException> onFailure;
@@ -31,6 +33,7 @@ final class Events {
     prefix = "group " + builder.group + ": ";
     onAssigned = builder.onAssigned;
     onRevoked = builder.onRevoked;
+    unload = builder.unload;
     onLeaseExpired = builder.onLeaseExpired;
     onLeaderLost = builder.onLeaderLost;
     onFailure = builder.onFailure;
@@ -57,8 +60,11 @@ final class Events {
     announce("assigned ", sorted(ids), onAssigned);
   }
 
-  void revoked(Collection<String> ids) {
-    announce("revoked ", sorted(ids), onRevoked);
+  void revoked(List<OwnedShard> shards) {
+    announce("revoked ", shards.stream().map(shard -> shard.id).sorted().toList(), onRevoked);
+    if (unload != null && !shards.isEmpty()) {
+      enqueue(() -> shards.forEach(shard -> call(() -> unload.accept(shard.id, shard.ownerEpoch))));
+    }
   }
 
   void leaderLost(Response response) {

@@ -340,7 +340,7 @@ final class Member {
   private void close() throws InterruptedException {
     long leftMs;
     synchronized (this) {
-      events.revoked(shards.keySet());
+      events.revoked(List.copyOf(shards.values()));
       shards.clear();
       leftMs = lease.endMs() - Clock.nowMs();
     }
@@ -616,7 +616,7 @@ final class Member {
 
   /** Stops work before it starts any, since a shard can return under a new owner epoch. */
   private void reconcile(Map<String, Object> assigned, Map<String, Object> announced) {
-    var revoked = new ArrayList<String>();
+    var revoked = new ArrayList<OwnedShard>();
     for (var shard : shards.values()) {
       if (isListed(shard, assigned)) {
         continue;
@@ -626,10 +626,10 @@ final class Member {
       boolean hasUnsentFinish = shard.isFinished && shard.finishSeq != sentSeq;
       boolean hasMoreToSend = shard.hasPendingOffset() || shard.isRewritten() || hasUnsentFinish;
       if (!shard.isBusy() && !hasMoreToSend) {
-        revoked.add(shard.id);
+        revoked.add(shard);
       }
     }
-    revoked.forEach(shards::remove);
+    revoked.forEach(shard -> shards.remove(shard.id));
     events.revoked(revoked);
     if (!revoked.isEmpty()) {
       context.releasedAtNs = System.nanoTime();

@@ -16,6 +16,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.ObjLongConsumer;
 
 /**
  * A member of a group, which runs your work for each shard that it owns.
@@ -364,6 +365,7 @@ public final class Worker implements Holder, AutoCloseable {
     WarmupStep discard;
     Consumer<List<String>> onAssigned;
     Consumer<List<String>> onRevoked;
+    ObjLongConsumer<String> unload;
     Consumer<List<String>> onLeaseExpired;
     Runnable onLeaderLost;
     Consumer<RosterException> onFailure;
@@ -523,6 +525,16 @@ public final class Worker implements Holder, AutoCloseable {
     /** Sets a callback for the ids of shards that were given up, after their work has stopped. */
     public Builder onRevoked(Consumer<List<String>> callback) {
       onRevoked = Objects.requireNonNull(callback);
+      return this;
+    }
+
+    /**
+     * Sets a callback for the id and owner epoch of a shard that this worker has lost for good,
+     * after its work and holds have ended. A pause does not call it, so drop the shard's state
+     * here. It may overlap with the work under a later owner epoch.
+     */
+    public Builder unload(ObjLongConsumer<String> callback) {
+      unload = Objects.requireNonNull(callback);
       return this;
     }
 

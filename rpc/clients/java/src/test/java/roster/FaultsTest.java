@@ -62,6 +62,29 @@ class FaultsTest extends ServerFixture {
   }
 
   @Test
+  void unloadFollowsTheOwnershipAndNoPause() throws Exception {
+    var started = new LinkedBlockingQueue<Long>();
+    var unloaded = new LinkedBlockingQueue<String>();
+    Worker.Work work =
+        shard -> {
+          started.add(shard.ownerEpoch());
+          flushOften(shard);
+        };
+    var builder = worker(proxied, work).onLeaseExpired(_ -> {});
+    var worker = start(builder.unload((id, ownerEpoch) -> unloaded.add(id + " " + ownerEpoch)));
+    long ownerEpoch = started.take();
+
+    proxy.editsResponses = response -> response.put("valid_ms", 1);
+    await(() -> !worker.status().healthy());
+    proxy.editsResponses = _ -> {};
+    assertEquals(ownerEpoch, started.take());
+    assertTrue(unloaded.isEmpty());
+
+    client.deleteShards("bots", List.of("alice"));
+    assertEquals(ALICE + " " + ownerEpoch, unloaded.take());
+  }
+
+  @Test
   void workerOutlastsRejectedCredentialsAndABadGateway() throws Exception {
     var events = new LinkedBlockingQueue<String>();
     var leaderLost = new CountDownLatch(1);
