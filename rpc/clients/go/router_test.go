@@ -3,9 +3,12 @@ package roster_test
 import (
 	"context"
 	"io"
+	"net"
+	"net/url"
 	"os"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -47,4 +50,24 @@ func TestTheRouterRetriesOnlyAMissingOrWrongOwner(t *testing.T) {
 	expectError(t, err, io.EOF)
 	stop()
 	expect(t, <-ended, nil)
+}
+
+func TestTheRouterRetriesOnlyWhatFailsWhileConnecting(t *testing.T) {
+	node, _ := start(t)
+	joinByHand(t, node.Client, "here:80")
+	failure := func(op string, number syscall.Errno) error {
+		return &url.Error{Op: "Post", Err: &net.OpError{Op: op, Err: os.NewSyscallError(op, number)}}
+	}
+	failures := []error{
+		failure("dial", syscall.ECONNREFUSED),
+		failure("dial", syscall.EHOSTUNREACH),
+		failure("read", syscall.EHOSTUNREACH),
+	}
+	calls := 0
+	send := func(context.Context, roster.Owner) error {
+		calls++
+		return failures[calls-1]
+	}
+	err := node.Client.Router(t.Context(), group).Call(t.Context(), "bots/alice", send)
+	expectError(t, err, failures[2])
 }

@@ -107,7 +107,8 @@ export function shardFor(topic: string, key: string | Uint8Array, shardCount: nu
 /** Caches the owners of a group with a watch, which keeps the process alive until close(). */
 export interface Router extends AsyncDisposable {
   /**
-   * Resolves to the result of `send`. Retries while there is no owner, or `send` throws
+   * Resolves to the result of `send`, which must make one request and nothing else. Retries while
+   * there is no owner, connecting is refused or has no route to the host, or `send` throws
    * {@link NotOwnerError}. Rejects with that error after `timeoutMs` (10,000) or close().
    * Neither these nor the signal interrupt `send`.
    */

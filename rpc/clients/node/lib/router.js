@@ -1,7 +1,7 @@
 'use strict';
 // Routes calls to the owners of shards.
 
-const { NotOwnerError } = require('./errors');
+const { NotOwnerError, isFailedConnect } = require('./errors');
 const { sleep } = require('./time');
 
 const DEFAULT_TIMEOUT_MS = 10000;
@@ -20,6 +20,7 @@ class Router {
 
   async call(shardId, send, { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = {}) {
     const deadline = performance.now() + timeoutMs;
+    let rejection;
     while (!this.#closer.signal.aborted) {
       signal?.throwIfAborted();
       const owner = this.#owners.get(shardId);
@@ -29,9 +30,10 @@ class Router {
         }
       } catch (error) {
         // After any other error, the call may have had an effect.
-        if (!(error instanceof NotOwnerError)) {
+        if (!(error instanceof NotOwnerError) && !isFailedConnect(error)) {
           throw error;
         }
+        rejection = error;
       }
       if (performance.now() >= deadline) {
         break;
@@ -39,7 +41,7 @@ class Router {
       await sleep(RETRY_INTERVAL_MS);
     }
     throw new NotOwnerError(`no owner of ${shardId} accepted the call`, {
-      cause: this.#watchError,
+      cause: this.#watchError ?? rejection,
     });
   }
 

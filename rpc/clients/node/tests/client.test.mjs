@@ -172,3 +172,18 @@ test('the router retries only a missing or wrong owner', async (t) => {
     assert.equal(epoch, (await client.owner(GROUP, id)).ownerEpoch);
   });
 });
+
+test('the router retries only what fails while connecting', async (t) => {
+  const { client } = await start(t);
+  await joinByHand(client, 'here:80');
+  await using router = client.router(GROUP);
+  const failure = (syscall, code) => Object.assign(new Error(code), { syscall, code });
+  const causes = [
+    failure('connect', 'EHOSTUNREACH'),
+    new AggregateError([failure('connect', 'ECONNREFUSED'), failure('connect', 'EHOSTUNREACH')]),
+    failure('read', 'EHOSTUNREACH'),
+  ];
+  const send = () => Promise.reject(new TypeError('fetch failed', { cause: causes.shift() }));
+  const call = router.call('bots/alice', send, { timeoutMs: Infinity });
+  await assert.rejects(call, { cause: causes.at(-1) });
+});

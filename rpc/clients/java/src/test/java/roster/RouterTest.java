@@ -5,6 +5,9 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.ConnectException;
+import java.net.NoRouteToHostException;
+import java.net.SocketException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -51,6 +54,23 @@ class RouterTest extends ServerFixture {
 
     assertThrows(IOException.class, () -> router.call(ALICE, FOREVER, sender));
     assertEquals(2, calls.get());
+  }
+
+  @Test
+  void onlyAFailureWhileConnectingIsRetried() {
+    joinByHand(client, "here:80");
+    var calls = new AtomicInteger();
+    Router.Sender<Void, IOException> sender =
+        _ -> {
+          throw switch (calls.incrementAndGet()) {
+            case 1 -> new ConnectException();
+            case 2 -> new IOException(new NoRouteToHostException());
+            default -> new SocketException("No route to host");
+          };
+        };
+
+    assertThrows(IOException.class, () -> router.call(ALICE, FOREVER, sender));
+    assertEquals(3, calls.get());
   }
 
   @Test
