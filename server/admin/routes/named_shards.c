@@ -65,7 +65,34 @@ static bool is_list_of_shards(yyjson_val *list)
     return true;
 }
 
-/* These four return false after sending an error response. */
+/* These return false after sending an error response. */
+
+/* Reads the "requires" of [json], if any, for the creations from [first] up to [end]. */
+static bool read_requirement(struct exchange *exchange,
+                             yyjson_val *json,
+                             struct shard_names_request *request,
+                             size_t first,
+                             size_t end)
+{
+    struct span labels = SPAN_NULL;
+    if (!body_labels(exchange, json, "requires", &labels)) {
+        return false;
+    }
+    if (span_is_null(labels)) {
+        return true;
+    }
+    if (request->requirements == NULL) {
+        size_t count = (size_t)request->create_count;
+        request->requirements =
+            arena_alloc(&exchange->arena, count * sizeof *request->requirements);
+        request->requirements_count = request->create_count;
+    }
+    for (size_t i = first; i < end; i++) {
+        request->requirements[i].labels = labels;
+    }
+    return true;
+}
+
 static bool read_parents(struct exchange *exchange,
                          yyjson_val *json,
                          struct shard_declaration *declaration)
@@ -103,7 +130,7 @@ static bool read_declaration(struct exchange *exchange,
                              struct span *name,
                              struct shard_declaration *declaration)
 {
-    if (!body_has_only(exchange, item, "name parents parent_keys stream")) {
+    if (!body_has_only(exchange, item, "name parents parent_keys stream requires")) {
         return false;
     }
     if (!body_text(exchange, item, "name", name)) {
@@ -114,6 +141,9 @@ static bool read_declaration(struct exchange *exchange,
     }
     if (!read_parent_keys(exchange, item, declaration)) {
         return false;
+    }
+    if (body_has_field(item, "requires") && !body_has_field(item, "parents")) {
+        declaration->is_stream = false; /* it is an object only for its requirements */
     }
     /* An import declares the shards of splits and merges too. */
     if (body_has_field(item, "stream")) {
@@ -140,6 +170,9 @@ static bool read_creations(struct exchange *exchange, struct shard_names_request
     request->create_count = (int32_t)count;
     request->create = arena_alloc(&exchange->arena, count * sizeof *request->create);
     request->declarations = arena_alloc(&exchange->arena, count * sizeof *request->declarations);
+    if (!read_requirement(exchange, exchange->json, request, 0, count)) {
+        return false;
+    }
     yyjson_arr_iter items = yyjson_arr_iter_with(list);
     for (size_t i = 0; i < count; i++) {
         yyjson_val *item = yyjson_arr_iter_next(&items);
@@ -151,6 +184,9 @@ static bool read_creations(struct exchange *exchange, struct shard_names_request
         if (!read_declaration(exchange, item, &request->create[i], &request->declarations[i])) {
             return false;
         }
+        if (!read_requirement(exchange, item, request, i, i + 1)) {
+            return false;
+        }
     }
     return true;
 }
@@ -158,7 +194,7 @@ static bool read_creations(struct exchange *exchange, struct shard_names_request
 void named_shards_begin(struct exchange *exchange)
 {
     struct shard_names_request *request =
-        new_request(exchange, "create unlist delete weight if_version force");
+        new_request(exchange, "create unlist delete weight requires if_version force");
     if (request == NULL) {
         return;
     }
@@ -184,12 +220,15 @@ void named_shards_begin(struct exchange *exchange)
 
 void named_shards_put_begin(struct exchange *exchange)
 {
-    struct shard_names_request *request = new_request(exchange, "weight parents");
+    struct shard_names_request *request = new_request(exchange, "weight parents requires");
     if (request == NULL) {
         return;
     }
     request->create = &exchange->parts[1];
     request->create_count = 1;
+    if (!read_requirement(exchange, exchange->json, request, 0, 1)) {
+        return;
+    }
     if (body_has_field(exchange->json, "parents")) {
         request->declarations = arena_alloc(&exchange->arena, sizeof *request->declarations);
         request->declarations_count = 1;
@@ -251,6 +290,9 @@ void named_shards_respond(struct exchange *exchange, const void *response)
         }
         if (done->relisted > 0) {
             json_writer_set_number(out, "relisted_count", done->relisted);
+        }
+        if (done->requirements_changed > 0) {
+            json_writer_set_number(out, "requires_changed_count", done->requirements_changed);
         }
         if (done->skipped > 0) {
             json_writer_set_number(out, "skipped_count", done->skipped);

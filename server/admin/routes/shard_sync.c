@@ -13,8 +13,69 @@
 #include "server/http/respond.h"
 
 enum { ITEM_STEPS = 8 };
+#define NAMES_FORM "an array of strings, or of objects with \"name\" and \"requires\""
 
-/* These three return false after sending an error response. */
+/* These return false after sending an error response. */
+
+static bool read_requirement(struct exchange *exchange,
+                             yyjson_val *item,
+                             struct shard_sync_request *request,
+                             size_t at)
+{
+    if (!body_has_field(item, "requires")) {
+        return true;
+    }
+    if (request->requirements == NULL) {
+        size_t count = (size_t)request->names_count;
+        request->requirements =
+            arena_alloc(&exchange->arena, count * sizeof *request->requirements);
+        request->requirements_count = request->names_count;
+    }
+    return body_labels(exchange, item, "requires", &request->requirements[at].labels);
+}
+
+/* [item] is a name, or an object with that and its requirements. */
+static bool read_name(struct exchange *exchange,
+                      yyjson_val *item,
+                      struct shard_sync_request *request,
+                      size_t at)
+{
+    if (yyjson_is_str(item)) {
+        request->names[at] = json_body_text(item);
+        return true;
+    }
+    if (!yyjson_is_obj(item)) {
+        return body_reject(exchange, "names", NAMES_FORM);
+    }
+    if (!body_has_only(exchange, item, "name requires")) {
+        return false;
+    }
+    if (!body_text(exchange, item, "name", &request->names[at])) {
+        return false;
+    }
+    return read_requirement(exchange, item, request, at);
+}
+
+static bool read_names(struct exchange *exchange, struct shard_sync_request *request)
+{
+    yyjson_val *list = yyjson_obj_get(exchange->json, "names");
+    if (!yyjson_is_arr(list)) {
+        return body_reject(exchange, "names", NAMES_FORM);
+    }
+    size_t count = yyjson_arr_size(list);
+    request->names = arena_alloc_raw(&exchange->arena, count * sizeof *request->names);
+    request->names_count = (int32_t)count;
+    yyjson_arr_iter items = yyjson_arr_iter_with(list);
+    for (size_t i = 0; i < count; i++) {
+        yyjson_val *item = yyjson_arr_iter_next(&items);
+        if (!read_name(exchange, item, request, i)) {
+            return false;
+        }
+        yield_steps(exchange->yield, yyjson_is_str(item) ? 1 : ITEM_STEPS);
+    }
+    return true;
+}
+
 static bool read_stream_shard(struct exchange *exchange,
                               yyjson_val *item,
                               struct span *name,
@@ -25,7 +86,7 @@ static bool read_stream_shard(struct exchange *exchange,
                       "Each of \"stream_shards\" must be an object with \"name\" and \"parents\".");
         return false;
     }
-    if (!body_has_only(exchange, item, "name parents")) {
+    if (!body_has_only(exchange, item, "name parents requires")) {
         return false;
     }
     if (!body_text(exchange, item, "name", name)) {
@@ -50,8 +111,11 @@ static bool read_stream_shards(struct exchange *exchange, struct shard_sync_requ
     request->parents_count = (int32_t)count;
     yyjson_arr_iter items = yyjson_arr_iter_with(list);
     for (size_t i = 0; i < count; i++) {
-        if (!read_stream_shard(exchange, yyjson_arr_iter_next(&items), &request->names[i],
-                               &request->parents[i])) {
+        yyjson_val *item = yyjson_arr_iter_next(&items);
+        if (!read_stream_shard(exchange, item, &request->names[i], &request->parents[i])) {
+            return false;
+        }
+        if (!read_requirement(exchange, item, request, i)) {
             return false;
         }
         yield_steps(exchange->yield, ITEM_STEPS);
@@ -70,8 +134,7 @@ static bool read_list(struct exchange *exchange, struct shard_sync_request *requ
     if (!has_names) {
         return read_stream_shards(exchange, request);
     }
-    return body_texts(exchange, exchange->json, "names", HTTP_SYNC_JSON_VALUES, &request->names,
-                      &request->names_count);
+    return read_names(exchange, request);
 }
 
 /* A task, which leaves the request in exchange->context. */
@@ -132,5 +195,9 @@ void shard_sync_respond(struct exchange *exchange, const void *response)
     write_names(exchange, "unlisted", done->unlisted, done->unlisted_count);
     write_names(exchange, "deferred", done->deferred, done->deferred_count);
     write_names(exchange, "invalid", done->invalid, done->invalid_count);
+    if (done->requirements_changed > 0) {
+        json_writer_set_number(&exchange->text, "requires_changed_count",
+                               done->requirements_changed);
+    }
     respond_end_json(exchange, 200);
 }
