@@ -33,6 +33,7 @@ def write_all(log):
     jobs = numbered_topics(log)
     named_shards(log)
     stream_shards(log)
+    requirements(log)
     offsets(log, jobs)
     seeks(log, jobs)
     classic_groups(log, jobs)
@@ -229,6 +230,14 @@ def numbered_topics(log):
     jobs = create_topic(log, "jobs", 4)
     log.write("topic_grown", topic=jobs, partitions=40)
     return jobs
+
+
+def requirements(log):
+    lists = [{"labels": "region=eu,gpu"}, {"labels": "disk"}, {}]
+    create_named_topic(log, "classes", ["a", "b", "c"], requirements=lists)
+    log.write("shards_named", topic="classes", names=["b"], requirements=[{"labels": "gpu"}])
+    group = create_consumer_group(log, "labelled")
+    join_worker(log, group, 2, "large", "classes", labels="gpu,region=eu")
 
 
 def named_shards(log):

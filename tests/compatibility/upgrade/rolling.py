@@ -13,7 +13,7 @@ from tests.harness.programs import rosterctl
 SMALL_LOG = {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 4096}
 MESSAGE_BYTES = 128 << 10  # where a leader cuts a message: raftlog/peer/peer_message.h
 FILLER_BYTES = 4000
-KEPT_EPOCH_LEVEL = 3  # FEATURE_LEVEL_PLACEMENT
+PLACEMENT_LEVEL = 3  # FEATURE_LEVEL_PLACEMENT
 REBALANCE_IN_PROGRESS = 27
 
 
@@ -113,7 +113,7 @@ class UpgradeTest(LifecycleTest):
         other = consumers.Member(self.cluster, name, "n", names=[topic])
         self.addCleanup(other.close)
         consumers.settle([other], 2)
-        keeps_epoch = self.levels()["feature_level"] >= KEPT_EPOCH_LEVEL
+        keeps_epoch = self.levels()["feature_level"] >= PLACEMENT_LEVEL
         error = self.call(lambda client: client.heartbeat(name, member.generation, member.id))
         self.assertEqual(error, 0 if keeps_epoch else REBALANCE_IN_PROGRESS)
 
@@ -126,6 +126,19 @@ class UpgradeTest(LifecycleTest):
         leader = self.cluster.wait_leader()
         response = http_api.post(self.cluster, leader, f"/v1/groups/{name}/seek", seek)
         self.assertEqual(response.status, 202, response)
+        worker.leave()
+
+    def require_a_label(self, name):
+        """Older nodes would drop the label, so nothing is stored before level 3."""
+        body = {"create": ["a"], "requires": ["gpu"]}
+        leader = self.cluster.wait_leader()
+        response = http_api.post(self.cluster, leader, f"/v1/topics/{name}/shards", body)
+        if self.levels()["feature_level"] < PLACEMENT_LEVEL:
+            self.assertEqual(response.status, 400, response)
+            return
+        self.assertEqual(response.status, 200, response)
+        worker = worker_api.Member(self.cluster, name, topics=[name], labels=["gpu"])
+        self.wait(lambda: worker.send_heartbeat().get("shards"), 10, "it has no shard")
         worker.leave()
 
     def work(self):
@@ -141,6 +154,7 @@ class UpgradeTest(LifecycleTest):
         self.join_from_another_cluster(name + "-moved")
         self.pass_a_classic_member(name + "-mixed", name)
         self.remove_a_named_worker(name + "-removed")
+        self.require_a_label(name + "-labelled")
         if self.takes_snapshots:
             self.force_snapshots()
         self.assigned(name + "-assigned", 2).leave()

@@ -50,6 +50,7 @@ add_library(sim_workloads OBJECT EXCLUDE_FROM_ALL
     workers/lossy_rpc.c
     workers/worker.c
     workers/worker_oracle.c
+    workers/worker_standby.c
     workers/worker_nemesis.c
     workers/workload_workers.c
     runner/reconfig.c

@@ -5,6 +5,7 @@
 
 #include "server/core/containers/hash.h"
 #include "server/core/state/topic/lineage.h"
+#include "server/core/state/topic/requirements.h"
 #include "server/core/state/topic/shard_names.h"
 #include "tests/simulation/cluster/oracle/oracle_seek.h"
 #include "tests/simulation/cluster/oracle/oracle_shards.h"
@@ -17,6 +18,22 @@ static const char *key_of(char key[TEXT],
 {
     snprintf(key, TEXT, "%s/%" PRIu64 "/%" PRIu64 "/%d", what, group->id, id, partition);
     return key;
+}
+
+static bool qualifies(const struct group *group,
+                      const struct member *member,
+                      const struct topic *topic,
+                      int32_t partition)
+{
+    const struct consumer_subscription *has = member->consumer->subscription;
+    struct span labels[LIMIT_TOPIC_LABELS];
+    int32_t count = requirements_list(topic, requirements_of(topic, partition), labels);
+    for (int32_t i = 0; i < count; i++) {
+        if (!label_is_offered(has->labels, has->rack_id, labels[i])) {
+            return group_policy_setting(group, GROUP_SETTING_IGNORE_REQUIREMENTS, 0) != 0;
+        }
+    }
+    return true;
 }
 
 static const struct member *pinned_to(const struct group *group, uint64_t topic, int32_t partition)
@@ -100,6 +117,25 @@ static void check_shard(struct sim *sim, const struct group *group, uint64_t top
     }
 }
 
+/* Only during a warm-up may a shard stay with a member that no longer qualifies. */
+static void check_requirements(struct sim *sim,
+                               const struct group *group,
+                               const struct topic *topic,
+                               int32_t p)
+{
+    bool is_seen = group->consumer->topics_version >= topic->requirements_version;
+    if (!is_seen || !has_current_target(group) || group->consumer->pending_cause == CAUSE_WARMUP) {
+        return;
+    }
+    for (int32_t i = 0; i < group->members_count; i++) {
+        struct ranges target = consumer_target_of(group->members[i]);
+        bool has_shard = ranges_find(target.at, target.count, topic->id, p) != NULL;
+        if (has_shard && !qualifies(group, group->members[i], topic, p)) {
+            sim_fail(sim, "member %" PRIu64 " lacks a label for its target", group->members[i]->id);
+        }
+    }
+}
+
 /* A target of the epoch in which the member went away may have been computed before that. */
 static void check_away(struct sim *sim, const struct group *group, const struct member *member)
 {
@@ -167,6 +203,9 @@ void oracle_policy_applied(struct sim *sim)
         for (const struct topic *topic; (topic = state_next_topic(state, &topic_at)) != NULL;) {
             for (int32_t p = 0; p < topic->partitions_count; p++) {
                 check_shard(sim, group, topic->id, p);
+                if (topic->requirements != NULL) {
+                    check_requirements(sim, group, topic, p);
+                }
             }
         }
     }
@@ -220,10 +259,11 @@ bool oracle_policy_check_commit(struct sim *sim,
 
 static bool is_eligible(const struct group *group,
                         const struct member *member,
-                        const struct topic *topic)
+                        const struct topic *topic,
+                        int32_t p)
 {
     return member != NULL && consumer_subscribes(group, member, topic) &&
-           group_policy_drain(group, member) == NULL;
+           qualifies(group, member, topic, p) && group_policy_drain(group, member) == NULL;
 }
 
 static const char *unmet_shard(const struct state *state,
@@ -243,11 +283,14 @@ static const char *unmet_shard(const struct state *state,
     if (owner != NULL && lineage_shard(topic, p)->state != SHARD_ACTIVE) {
         return "a shard that has ended is not read to its end";
     }
-    if (is_eligible(group, pinned, topic)) {
+    if (owner != NULL && !qualifies(group, owner, topic, p)) {
+        return "an owner lacks a label";
+    }
+    if (is_eligible(group, pinned, topic, p)) {
         return owner == pinned ? NULL : "a pinned shard is not at its member";
     }
-    for (int32_t i = 0; i < group->members_count && !is_eligible(group, owner, topic); i++) {
-        if (is_eligible(group, group->members[i], topic) &&
+    for (int32_t i = 0; i < group->members_count && !is_eligible(group, owner, topic, p); i++) {
+        if (is_eligible(group, group->members[i], topic, p) &&
             room_of(state, group, group->members[i]) > 0) {
             return owner == NULL ? "a shard is unowned although a member has room"
                                  : "a draining member keeps a shard that another could take";

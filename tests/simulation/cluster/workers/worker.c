@@ -34,9 +34,12 @@ bool worker_hangs(const struct sim *sim, const struct worker *worker)
     return false;
 }
 
-static int shard_of(struct span id)
+bool worker_prepares(const struct sim *sim, const struct worker *worker)
 {
-    return (id.data[0] - 'a') * WORKER_SET_NAMES + id.data[2] - '0';
+    if (sim->worker_set->is_stateful) {
+        return worker->number % 5 != 0;
+    }
+    return sim->options.has_policies && worker->number % 3 == 0;
 }
 
 static void schedule(struct sim *sim, struct worker *worker, int64_t after_ms, event_fn *fn)
@@ -55,6 +58,7 @@ static void begin(struct sim *sim, void *who, uint64_t tag)
     worker->has_name = rng_per_mille(&sim->rng, 500);
     worker->is_slow = rng_per_mille(&sim->rng, 150);
     worker->has_release_timeout = rng_per_mille(&sim->rng, 500);
+    worker->has_label = sim->worker_set->is_stateful && rng_per_mille(&sim->rng, 400);
     heartbeat(sim, worker, tag);
 }
 
@@ -101,7 +105,7 @@ static void check_saved(struct sim *sim,
 {
     bool is_rejected[WORKER_SET_SHARDS] = {false};
     for (int32_t i = 0; i < response->rejected_count; i++) {
-        is_rejected[shard_of(response->rejected[i].shard)] = true;
+        is_rejected[worker_set_shard_of(response->rejected[i].shard)] = true;
     }
     for (int s = 0; s < WORKER_SET_SHARDS; s++) {
         struct owned_shard *owned_shard = &worker->owned_shards[s];
@@ -135,7 +139,7 @@ static void apply_assignment(struct sim *sim,
 {
     bool is_named[WORKER_SET_SHARDS] = {false};
     for (int32_t i = 0; i < response->shards_count; i++) {
-        int s = shard_of(response->shards[i].shard);
+        int s = worker_set_shard_of(response->shards[i].shard);
         is_named[s] = true;
         if (worker->owned_shards[s].epoch != response->shards[i].owner_epoch) {
             worker->owned_shards[s] = (struct owned_shard){
@@ -144,7 +148,7 @@ static void apply_assignment(struct sim *sim,
         }
     }
     for (int32_t i = 0; i < response->release_count; i++) {
-        int s = shard_of(response->release[i].shard);
+        int s = worker_set_shard_of(response->release[i].shard);
         is_named[s] = true;
         if (worker->owned_shards[s].epoch != response->release[i].owner_epoch) {
             worker->owned_shards[s] =
@@ -194,10 +198,11 @@ static void on_response(struct sim *sim, void *who, uint64_t tag, const void *re
               received->shards_count, received->release_count);
     check_saved(sim, worker, received);
     apply_assignment(sim, worker, received);
+    worker_standby_receive(sim, worker, received);
     worker->version = received->version;
     worker->preparing = 0;
     for (int32_t i = 0; i < received->prepare_count; i++) {
-        worker->preparing |= 1U << shard_of(received->prepare[i].shard);
+        worker->preparing |= 1U << worker_set_shard_of(received->prepare[i].shard);
     }
     if (worker->is_draining && (received->drained || sim->stage != STAGE_CHAOS)) {
         worker->is_leaving = true;
@@ -276,7 +281,12 @@ static void heartbeat(struct sim *sim, void *who, uint64_t tag)
         .load = (struct worker_load[WORKER_SET_SHARDS]){{.load = 0}},
         .leaving = worker->is_leaving,
         .draining = worker->is_draining,
-        .prepare_timeout_ms = sim->options.has_policies && worker->number % 3 == 0 ? PREPARE_MS : 0,
+        .prepare_timeout_ms = worker_prepares(sim, worker) ? PREPARE_MS : 0,
+        .labels = worker->has_label ? WORKER_SET_LABEL : SPAN_EMPTY,
+        .rack =
+            sim->worker_set->is_stateful ? worker_set_name((int)(worker->number % 2)) : SPAN_EMPTY,
+        .standby_ready = (struct worker_standby[WORKER_SET_SHARDS]){{.is_ready = false}},
+        .standby_fetch = (struct worker_standby[WORKER_SET_SHARDS]){{.is_ready = false}},
         .ready = (struct span[WORKER_SET_SHARDS]){{.len = 0}},
         .wall_ms = sim->wall_ms_max,
         .delta = worker->reports_delta,
@@ -285,6 +295,7 @@ static void heartbeat(struct sim *sim, void *who, uint64_t tag)
                                                  : -1,
     };
     report(sim, worker, &request);
+    worker_standby_send(sim, worker, &request);
     oracle_release_sent(sim, &request);
     bool is_patient = sim->stage == STAGE_CHAOS && rng_per_mille(&sim->rng, 100);
     schedule(sim, worker,

@@ -34,6 +34,42 @@ void worker_nemesis_make_shards(struct sim *sim)
     }
 }
 
+static void require(struct sim *sim, int shard, struct span labels)
+{
+    struct span name = worker_set_name(shard);
+    struct shard_names_request request = {.topic = worker_set_topic(shard),
+                                          .create = &name,
+                                          .create_count = 1,
+                                          .weight = -1,
+                                          .requirements = &(struct shard_requirement){labels},
+                                          .requirements_count = 1};
+    send_request(sim, SHARD_REQUEST_ShardNames, 0, &request);
+}
+
+static void set(struct sim *sim, enum group_setting key, int32_t value)
+{
+    struct group_policy_request request = {
+        .group_id = WORKER_SET_GROUP,
+        .kind = POLICY_SETTING,
+        .settings = &(struct group_policy_request_setting){(int32_t)key, value},
+        .settings_count = 1};
+    send_request(sim, SHARD_REQUEST_GroupPolicy, 0, &request);
+}
+
+static void change_placement(struct sim *sim)
+{
+    const struct span lists[] = {SPAN_EMPTY, WORKER_SET_LABEL, SPAN_LITERAL("rack=0"),
+                                 SPAN_LITERAL("gpu,rack=1")};
+    int shard = (int)rng_below(&sim->rng, WORKER_SET_SHARDS);
+    require(sim, shard, lists[rng_below(&sim->rng, 4)]);
+    if (rng_per_mille(&sim->rng, 200)) {
+        set(sim, GROUP_SETTING_STANDBYS, (int32_t)rng_below(&sim->rng, 3));
+    }
+    if (rng_per_mille(&sim->rng, 100)) {
+        set(sim, GROUP_SETTING_IGNORE_REQUIREMENTS, rng_per_mille(&sim->rng, 300));
+    }
+}
+
 static void delete_shard(struct sim *sim, int shard)
 {
     struct span name = worker_set_name(shard);
@@ -194,6 +230,9 @@ static void change_policy(struct sim *sim, void *who, uint64_t what)
     if (rng_per_mille(&sim->rng, 300)) {
         seek_running(sim);
     }
+    if (sim->worker_set->is_stateful) {
+        change_placement(sim);
+    }
     events_add(sim, sim->now_ms + rng_below(&sim->rng, 2000), change_policy, who, what);
 }
 
@@ -209,6 +248,12 @@ void worker_nemesis_lift_policy(struct sim *sim)
         requests[i].group_id = WORKER_SET_GROUP;
         requests[i].removes = true;
         send_request(sim, SHARD_REQUEST_GroupPolicy, 0, &requests[i]);
+    }
+    if (sim->worker_set->is_stateful) {
+        set(sim, GROUP_SETTING_STANDBYS, 1);
+        for (int shard = 0; shard < WORKER_SET_SHARDS; shard++) {
+            require(sim, shard, SPAN_EMPTY);
+        }
     }
 }
 

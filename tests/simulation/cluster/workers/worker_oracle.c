@@ -12,6 +12,8 @@
  * - in even seeds, the owners follow random settings, pauses, pins and drains (oracle_policy.h);
  * - in even seeds, a seek of running shards sets all of its offsets while they have no owner,
  *   and its pauses end with it;
+ * - in most even seeds, targets meet changing requirements, and after recovery each shard has one
+ *   copy, which a failover does not reload (worker_standby.c);
  * - after recovery, seeks, back-offs and delays end without an operator;
  * - after recovery, a crashed worker's shards are reassigned within two session timeouts, and a
  *   failover moves no shard. */

@@ -16,6 +16,7 @@ enum {
     WORKER_SET_SHARDS = WORKER_SET_TOPICS * WORKER_SET_NAMES
 };
 #define WORKER_SET_GROUP SPAN_LITERAL("crew")
+#define WORKER_SET_LABEL SPAN_LITERAL("gpu")
 
 /* A worker's view of one shard. */
 struct owned_shard {
@@ -33,6 +34,9 @@ struct worker {
     bool is_slow;       /* its work takes long to stop, or hangs */
     bool is_stuck;      /* all its work hangs when it is asked to stop */
     unsigned preparing; /* a bit for each shard that it was last asked to prepare */
+    bool has_label;
+    int64_t standby_version;
+    unsigned listed, loaded; /* a bit for each shard of its standby list, and for each copy */
     int machine;
     int64_t pinned_ms;  /* until then it reaches no other machine */
     uint64_t heartbeat; /* sequence number, to ignore stale responses and timers */
@@ -54,6 +58,8 @@ struct worker_set {
     struct worker workers[WORKER_SET_SIZE];
     struct shard_model shard_models[WORKER_SET_SHARDS];
     bool reports_load;
+    bool is_stateful; /* shards require a label, and have standbys */
+    uint64_t loads;   /* of copies */
     int32_t backoff_max_ms;
     char done_seek[TEXT]; /* the id of the latest GroupSeek, if it is done */
     uint64_t members, handovers, saves, fencings, seeks, resumptions, expiries;
@@ -75,6 +81,24 @@ static inline struct span worker_set_name(int shard)
     return span_of(worker_set_shard(shard).data + 2, 1);
 }
 
+static inline int worker_set_shard_of(struct span id)
+{
+    return (id.data[0] - 'a') * WORKER_SET_NAMES + id.data[2] - '0';
+}
+
+/* ---- worker_standby.c ---- */
+
+/* Adds the standby's fields. [request] needs room for all shards in their lists. */
+void worker_standby_send(struct sim *sim,
+                         const struct worker *worker,
+                         struct worker_heartbeat_request *request);
+/* Call after the response's assignment is applied. */
+void worker_standby_receive(struct sim *sim,
+                            struct worker *worker,
+                            const struct worker_heartbeat_response *response);
+/* Checks that each shard has exactly one copy, if a worker could have it. */
+void worker_standby_check(struct sim *sim);
+
 /* ---- worker.c ---- */
 
 /* Stops all processing, and restarts the worker shortly after. With [has_watchdog], a DELETE
@@ -83,6 +107,7 @@ void worker_crash(struct sim *sim, struct worker *worker, bool has_watchdog);
 bool worker_is_processing(const struct sim *sim, const struct worker *worker, int shard);
 /* Whether some of its work runs, and will never stop by itself. */
 bool worker_hangs(const struct sim *sim, const struct worker *worker);
+bool worker_prepares(const struct sim *sim, const struct worker *worker);
 bool worker_has_nothing(const struct worker *worker);
 struct span worker_member_id(const struct worker *worker, char text[TEXT]);
 
@@ -106,8 +131,8 @@ void worker_oracle_check_idle(struct sim *sim, int64_t since_ms);
 void worker_nemesis_start(struct sim *sim);
 /* Creates the missing shards. After the chaos stage, it also resumes the unlisted ones. */
 void worker_nemesis_make_shards(struct sim *sim);
-/* Removes all pauses, drains and max_shards, so that each shard must get an owner. That also
- * clears strikes and ejections. */
+/* Removes all pauses, drains, requirements and max_shards, so that each shard must get an owner.
+ * That also clears strikes and ejections. */
 void worker_nemesis_lift_policy(struct sim *sim);
 
 extern const struct workload workload_workers;

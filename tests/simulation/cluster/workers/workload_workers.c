@@ -39,6 +39,7 @@ static void configure(struct sim *sim)
     sim->options.session_ms = election_ms > 300 ? 10000 : sessions[rng_below(&sim->rng, 3)];
     worker_set.reports_load = rng_per_mille(&sim->rng, 300);
     sim->options.has_policies = sim->seed % 2 == 0;
+    worker_set.is_stateful = sim->options.has_policies && sim->seed % 8 >= 2;
     worker_set.backoff_max_ms = sim->seed % 4 < 2 ? BACKOFF_SHORT_MS : BACKOFF_DEFAULT_MS;
     snprintf(
         sim->cluster->config, sizeof sim->cluster->config,
@@ -149,12 +150,19 @@ static void run_recovery_stage(struct sim *sim)
     worker_nemesis_lift_policy(sim);
     run_for(sim, 2 * session_ms + POLICY_ADMIN_DELAY_MS_MAX, since_ms);
     uint64_t handovers = worker_set.handovers;
+    uint64_t loads = worker_set.loads;
+    if (worker_set.is_stateful) {
+        worker_standby_check(sim);
+    }
     if (sim->faults->dead == 0) {
         node_kill(tap_leader(sim) + 1);
     }
     run_for(sim, 2 * session_ms, since_ms);
     if (worker_set.handovers != handovers) {
         sim_fail(sim, "shards have moved although only the leader has changed");
+    }
+    if (worker_set.loads != loads) {
+        sim_fail(sim, "copies were loaded although only the leader has changed");
     }
 }
 

@@ -5,13 +5,14 @@
  * 2. the member that would get the least, for its capacity, if the owner were lost;
  * 3. the member with the fewest standbys for its capacity.
  *
- * A move costs a reload, so a standby stays unless another member is much better. Shards count by
- * their weights if the assignor uses those. */
+ * A move costs a reload. So an owner's standbys stay, unless one is in the wrong rack or a member
+ * has far more than the mean. They are then evened out, so that the next change moves none. Shards
+ * count by their weights if the assignor uses those. */
 #include "rpc/base/minmax.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
 #include "server/core/group/consumer/subscription/assignable_shards.h"
 
-constexpr double MUCH_BETTER = 1.25;
+constexpr double FAR_ABOVE = 1.25;
 /* In a larger group, each choice is among so many members, which take turns. */
 constexpr int32_t CANDIDATES_MAX = 64;
 
@@ -33,6 +34,8 @@ struct chooser {
     int32_t *room;     /* for how many more shards it may be the standby */
     int64_t *total;    /* the weight of the shards for which it is */
     int64_t *of_owner; /* the part of that which belongs to the owner whose turn it is */
+
+    bool is_uneven; /* that owner's standbys are being evened out */
 };
 
 static int32_t *slots_of(const struct chooser *chooser, const struct placed_shard *shard)
@@ -133,16 +136,12 @@ static struct rating rate(const struct chooser *chooser,
                            (double)(chooser->total[member] + more) / capacity};
 }
 
-/* Whether [a] is better than [b] by more than this factor. */
-static bool is_better(struct rating a, struct rating b, double factor)
+static bool is_better(struct rating a, struct rating b)
 {
     if (a.shares_rack != b.shares_rack) {
         return b.shares_rack;
     }
-    if (a.of_owner * factor < b.of_owner) {
-        return true;
-    }
-    return a.of_owner <= b.of_owner && a.total * factor < b.total;
+    return a.of_owner < b.of_owner || (a.of_owner <= b.of_owner && a.total < b.total);
 }
 
 static struct pool *pool_of(const struct chooser *chooser, int32_t kind)
@@ -178,9 +177,9 @@ static int32_t take_turn(const struct chooser *chooser, struct pool *pool)
     return NO_MEMBER;
 }
 
-static bool has_shard(const struct chooser *chooser,
-                      const struct placed_shard *shard,
-                      int32_t member)
+static bool is_standby(const struct chooser *chooser,
+                       const struct placed_shard *shard,
+                       int32_t member)
 {
     const int32_t *slots = slots_of(chooser, shard);
     for (int32_t i = 0; i < chooser->wanted; i++) {
@@ -188,43 +187,72 @@ static bool has_shard(const struct chooser *chooser,
             return true;
         }
     }
-    return member == shard->planned;
+    return false;
 }
 
-/* Returns the best member that is neither the shard's owner nor its standby, or NO_MEMBER. */
-static int32_t find_best(const struct chooser *chooser, const struct placed_shard *shard)
+struct choice {
+    int32_t best;         /* neither the shard's owner nor its standby; NO_MEMBER: there is none */
+    struct rating rating; /* of that member, with the shard */
+    /* Of the members that were compared: [0] outside the owner's rack, and [1] in it. */
+    struct sums {
+        int64_t capacity, of_owner, total;
+    } sums[2];
+};
+
+static void compare(const struct chooser *chooser,
+                    const struct placed_shard *shard,
+                    int32_t member,
+                    struct choice *choice)
+{
+    if (member == shard->planned) {
+        return;
+    }
+    struct rating rating = rate(chooser, shard, member, weight_of(chooser->run, shard));
+    struct sums *sums = &choice->sums[rating.shares_rack];
+    sums->capacity += chooser->run->members[member].capacity;
+    sums->of_owner += chooser->of_owner[member];
+    sums->total += chooser->total[member];
+
+    bool is_best = choice->best == NO_MEMBER || is_better(rating, choice->rating);
+    if (is_best && !is_standby(chooser, shard, member)) {
+        choice->best = member;
+        choice->rating = rating;
+    }
+}
+
+static struct choice choose(const struct chooser *chooser, const struct placed_shard *shard)
 {
     struct pool *pool = pool_of(chooser, shard->kind);
-    int64_t weight = weight_of(chooser->run, shard);
-    int32_t best = NO_MEMBER;
-    struct rating best_rating = {0};
-    bool has_other_rack = false;
+    struct choice choice = {.best = NO_MEMBER};
     for (int32_t seen = 0; seen < pool->count; seen++) {
+        bool has_other_rack = choice.sums[0].capacity > 0;
         if (seen >= CANDIDATES_MAX && (has_other_rack || pool->is_one_rack)) {
-            return best;
+            return choice;
         }
         int32_t member = take_turn(chooser, pool);
-        if (member == NO_MEMBER) {
-            break;
-        }
-        struct rating rating = rate(chooser, shard, member, weight);
-        has_other_rack = has_other_rack || !rating.shares_rack;
-        bool is_best = best == NO_MEMBER || is_better(rating, best_rating, 1);
-        if (is_best && !has_shard(chooser, shard, member)) {
-            best = member;
-            best_rating = rating;
+        if (member != NO_MEMBER) {
+            compare(chooser, shard, member, &choice);
         }
     }
-    if (!has_other_rack) {
+    if (choice.sums[0].capacity == 0) {
         pool->is_one_rack = true;
     }
-    return best;
+    return choice;
+}
+
+/* Whether a rating is far above the mean of the members that were compared. */
+static bool is_far_above(struct rating rating, const struct choice *choice)
+{
+    struct sums sums = choice->sums[rating.shares_rack];
+    double capacity = (double)sums.capacity;
+    return rating.of_owner * capacity > FAR_ABOVE * (double)sums.of_owner ||
+           rating.total * capacity > FAR_ABOVE * (double)sums.total;
 }
 
 /* ---- The shards of one owner ---- */
 
 /* Adds the shard to the member's counts, or removes it if [sign] is -1. */
-static void count(const struct chooser *chooser,
+static void count(struct chooser *chooser,
                   const struct placed_shard *shard,
                   int32_t member,
                   int32_t sign)
@@ -235,52 +263,63 @@ static void count(const struct chooser *chooser,
     chooser->of_owner[member] += weight;
 }
 
-static void fill(const struct chooser *chooser, const struct placed_shard *shard, int32_t *slot)
+static void fill(struct chooser *chooser, const struct placed_shard *shard, int32_t *slot)
 {
     if (*slot != NO_MEMBER) {
         return;
     }
-    *slot = find_best(chooser, shard);
+    *slot = choose(chooser, shard).best;
     if (*slot != NO_MEMBER) {
         count(chooser, shard, *slot, 1);
     }
 }
 
-static void improve(const struct chooser *chooser, const struct placed_shard *shard, int32_t *slot)
+static void improve(struct chooser *chooser, const struct placed_shard *shard, int32_t *slot)
 {
-    int32_t best = *slot == NO_MEMBER ? NO_MEMBER : find_best(chooser, shard);
-    if (best == NO_MEMBER) {
+    if (*slot == NO_MEMBER) {
         return;
     }
-    struct rating there = rate(chooser, shard, best, weight_of(chooser->run, shard));
-    if (is_better(there, rate(chooser, shard, *slot, 0), MUCH_BETTER)) {
+    /* The shard may need its copy before the move is complete, as when a rack fails bit by bit. */
+    if (shard->planned != shard->target) {
+        chooser->run->job->plan->has_unchecked_standbys = true;
+        return;
+    }
+    struct choice choice = choose(chooser, shard);
+    struct rating here = rate(chooser, shard, *slot, 0);
+    if (choice.best == NO_MEMBER || !is_better(choice.rating, here)) {
+        return;
+    }
+
+    bool is_wrong_rack = here.shares_rack != choice.rating.shares_rack;
+    /* Without this shard, since one more or less is no reason. */
+    struct rating without = rate(chooser, shard, *slot, -weight_of(chooser->run, shard));
+    if (!is_wrong_rack && is_far_above(without, &choice)) {
+        chooser->is_uneven = true;
+    }
+    if (is_wrong_rack || chooser->is_uneven) {
         count(chooser, shard, *slot, -1);
-        *slot = best;
-        count(chooser, shard, best, 1);
+        *slot = choice.best;
+        count(chooser, shard, *slot, 1);
     }
 }
 
-static void begin_turn(const struct chooser *chooser,
-                       const struct placed_shard *shard,
-                       int32_t *slot)
+static void begin_turn(struct chooser *chooser, const struct placed_shard *shard, int32_t *slot)
 {
     if (*slot != NO_MEMBER) {
         chooser->of_owner[*slot] += weight_of(chooser->run, shard);
     }
 }
 
-static void end_turn(const struct chooser *chooser, const struct placed_shard *, int32_t *slot)
+static void end_turn(struct chooser *chooser, const struct placed_shard *, int32_t *slot)
 {
     if (*slot != NO_MEMBER) {
         chooser->of_owner[*slot] = 0;
     }
 }
 
-typedef void slot_fn(const struct chooser *chooser,
-                     const struct placed_shard *shard,
-                     int32_t *slot);
+typedef void slot_fn(struct chooser *chooser, const struct placed_shard *shard, int32_t *slot);
 
-static void each_slot(const struct chooser *chooser,
+static void each_slot(struct chooser *chooser,
                       const struct assignor_assignment *owned,
                       slot_fn *visit)
 {
@@ -295,10 +334,11 @@ static void each_slot(const struct chooser *chooser,
     }
 }
 
-static void add_and_move(const struct chooser *chooser)
+static void add_and_move(struct chooser *chooser)
 {
     const struct assignor_assignment *owned = placement_collect_planned(chooser->run);
     for (int32_t i = 0; i < chooser->run->members_count; i++) {
+        chooser->is_uneven = false;
         each_slot(chooser, &owned[i], begin_turn);
         /* New standbys come first, since they may restore the spread without a move. */
         each_slot(chooser, &owned[i], fill);

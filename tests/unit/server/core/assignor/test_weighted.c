@@ -104,3 +104,36 @@ Test(weighted, many_new_members_are_balanced_in_few_steps)
     cr_assert_lt(instance.result.steps, 2 * 20000);
     instance_close(&instance);
 }
+
+/* With a shard of the mean weight, the small member would be the lower one. */
+Test(weighted, a_heavy_partition_goes_to_the_member_that_is_lowest_with_it)
+{
+    struct instance instance;
+    instance_init(&instance, 2, 1, (int32_t[]){50});
+    instance_subscribe_all(&instance);
+    instance.capacities[0] = 4;
+    instance.capacities[1] = 1;
+    for (int32_t p = 0; p < 50; p++) {
+        instance.weights[p] = p == 0 ? 30 : 1;
+        instance.owner[p] = p == 0 ? NOBODY : p <= 5;
+    }
+    instance_solve(&instance, ASSIGNOR_WEIGHTED);
+    cr_assert_eq(instance.new_owner[0], 0);
+    instance_close(&instance);
+}
+
+Test(weighted, partitions_that_any_member_may_take_leave_room_for_the_others)
+{
+    struct instance instance;
+    instance_init(&instance, 2, 2, (int32_t[]){10, 10});
+    instance_subscribe_all(&instance);
+    instance.subscribed[3] = false; /* only the first member has the second topic */
+    for (int32_t i = 0; i < 20; i++) {
+        instance.weights[i] = 1;
+        instance.capacities[i / 10] = 1;
+    }
+    instance.moves_max = 1; /* so that no member counts as new */
+    instance_solve(&instance, ASSIGNOR_WEIGHTED);
+    cr_assert_eq(instance_load_max(&instance), 10);
+    instance_close(&instance);
+}

@@ -436,6 +436,13 @@ static void put_names(struct random_log *h,
             declarations[i].parents = &parents[i];
             declarations[i].parents_count = (int32_t)random_log_random(h, 3);
         }
+        static const char *const lists[] = {NULL, "", "", "gpu", "eu,gpu", "us", "a,,b"};
+        struct shard_requirement requirements[2];
+        record.requirements = requirements;
+        record.requirements_count = 2 * (int32_t)random_log_random(h, 2);
+        for (int i = 0; i < record.requirements_count; i++) {
+            requirements[i].labels = span_from_cstr(lists[random_log_random(h, 7)]);
+        }
         record_append(out, RECORD_SHARDS_NAMED, &record);
     } else if (kind == 2) {
         put_removal(h, topic, names, partitions, out);

@@ -47,6 +47,7 @@ static void put_member(struct random_log *h, const struct group *group, struct b
         .member_id = span_from_cstr(texts[0]),
         .instance_id = n % 3 == 0 ? span_from_cstr(texts[1]) : SPAN_NULL,
         .rack_id = n % 2 == 0 ? SPAN_LITERAL("rack") : SPAN_NULL,
+        .labels = n % 3 == 1 ? SPAN_LITERAL("gpu,eu") : SPAN_NULL,
         .client_host = SPAN_LITERAL("/::1"),
         .session_timeout_ms = 45000,
         .rebalance_timeout_ms = 60000,
