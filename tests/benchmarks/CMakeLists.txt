@@ -39,3 +39,8 @@ target_link_libraries(roster_load PRIVATE rpc PkgConfig::UV PkgConfig::SSL PkgCo
 
 python_test(lib.rounds unit compare/test_rounds.py)
 python_test(lint.features lint features/test_coverage.py)
+
+set(fixtures ${PROJECT_SOURCE_DIR}/tests/unit/server/core/group/worker)
+add_executable(bench_placement placement.c ${fixtures}/fixture.c ${fixtures}/service.c)
+target_link_libraries(bench_placement PRIVATE core_harness core)
+target_link_options(bench_placement PRIVATE LINKER:--wrap=job_assign)

@@ -459,9 +459,7 @@ void placement_on_target_applied(struct coordinator *c, struct group_runtime *ru
     struct placement_plan *plan = runtime->consumer->placement.proposed;
     runtime->consumer->placement.proposed = NULL;
     standbys_install(c, runtime, plan);
-    if (plan != NULL && plan->has_unchecked_standbys) {
-        standbys_request(c, runtime);
-    }
+    standbys_request(c, runtime);
     install(c, runtime, plan);
     wake_affected_workers(c, runtime);
 }

@@ -276,12 +276,8 @@ static void fill(struct chooser *chooser, const struct placed_shard *shard, int3
 
 static void improve(struct chooser *chooser, const struct placed_shard *shard, int32_t *slot)
 {
-    if (*slot == NO_MEMBER) {
-        return;
-    }
     /* The shard may need its copy before the move is complete, as when a rack fails bit by bit. */
-    if (shard->planned != shard->target) {
-        chooser->run->job->plan->has_unchecked_standbys = true;
+    if (*slot == NO_MEMBER || shard->planned != shard->target) {
         return;
     }
     struct choice choice = choose(chooser, shard);
@@ -342,7 +338,10 @@ static void add_and_move(struct chooser *chooser)
         each_slot(chooser, &owned[i], begin_turn);
         /* New standbys come first, since they may restore the spread without a move. */
         each_slot(chooser, &owned[i], fill);
-        each_slot(chooser, &owned[i], improve);
+        /* This takes the longest, so no takeover waits for it. A trial follows each target. */
+        if (chooser->run->job->is_for_standbys) {
+            each_slot(chooser, &owned[i], improve);
+        }
         each_slot(chooser, &owned[i], end_turn);
     }
 }

@@ -56,7 +56,6 @@ struct placement_plan {
     int32_t members_count;
     int64_t warmup_due_ms;          /* the earliest incoming_due_ms, or PLAN_NEVER */
     bool has_redirected_suspects;   /* it may be unbalanced until their strikes expire */
-    bool has_unchecked_standbys;    /* of shards that move; they may suit the new owners badly */
     int32_t shards_without_kind;    /* they exceed LIMIT_REQUIREMENT_SETS */
     struct plan_standbys *standbys; /* per member; NULL: the group has no standbys */
     struct arena arena;

@@ -128,7 +128,7 @@ void standbys_request(struct coordinator *c, struct group_runtime *runtime)
 bool standbys_want_trial(const struct group_runtime *runtime)
 {
     const struct group *group = runtime->slot->committed;
-    /* A target that is due chooses the standbys too. */
+    /* The target comes first, and the trial needs its result. */
     bool is_target_due = group->consumer->assignment_epoch < group->generation;
     return runtime->consumer->standbys.is_trial_due && !is_target_due && standbys_wanted(group) > 0;
 }
@@ -162,7 +162,7 @@ void standbys_prepare(const struct coordinator *c, struct group_runtime *runtime
     if (job->placement->standbys == 0) {
         return;
     }
-    if (job->is_for_standbys || !job->is_trial) {
+    if (job->is_for_standbys) {
         runtime->consumer->standbys.is_trial_due = false;
     }
 

@@ -2,8 +2,9 @@
  * it can take over without loading it (docs/reference/workers.md). It holds no lease.
  *
  * Only the leader knows the standbys. A new leader learns them from the workers, and adds none
- * until it has heard from all. Each job for a target chooses them (placement_standby.c), and so
- * does a trial when a worker has announced itself. This is the part in the event loop. */
+ * until it has heard from all. Each job for a target adds those that are missing
+ * (placement_standby.c). A trial then moves those that are badly placed, as it does when a worker
+ * has announced itself. This is the part in the event loop. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_STANDBYS_H
 #define SERVER_CORE_GROUP_CONSUMER_PLACEMENT_STANDBYS_H
 
