@@ -12,7 +12,9 @@
 #include "server/core/group/consumer/placement/placement_steps.h"
 #include "server/core/group/consumer/subscription/assignable_shards.h"
 
-constexpr double FAR_ABOVE = 1.25;
+/* Relative to the mean. Racks of different sizes alone make the totals uneven. */
+constexpr double FAR_ABOVE_FOR_OWNER = 1.25;
+constexpr double FAR_ABOVE_IN_TOTAL = 1.75;
 /* In a larger group, each choice is among so many members, which take turns. */
 constexpr int32_t CANDIDATES_MAX = 64;
 
@@ -245,8 +247,8 @@ static bool is_far_above(struct rating rating, const struct choice *choice)
 {
     struct sums sums = choice->sums[rating.shares_rack];
     double capacity = (double)sums.capacity;
-    return rating.of_owner * capacity > FAR_ABOVE * (double)sums.of_owner ||
-           rating.total * capacity > FAR_ABOVE * (double)sums.total;
+    return rating.of_owner * capacity > FAR_ABOVE_FOR_OWNER * (double)sums.of_owner ||
+           rating.total * capacity > FAR_ABOVE_IN_TOTAL * (double)sums.total;
 }
 
 /* ---- The shards of one owner ---- */

@@ -173,7 +173,7 @@ Test(standbys, few_move_when_a_worker_or_a_shard_is_added)
     begin(900, 9);
     service_start((struct service_options){.rack = racks[0]});
     service_settle();
-    cr_assert_leq(service.counts.discards, 135); /* 90 shards move */
+    cr_assert_leq(service.counts.discards, 90); /* 90 shards move */
     expect_a_copy_of_each_shard_in_another_rack();
 
     service.counts = (struct service_counts){0};
