@@ -13,7 +13,7 @@ SLOW_GUIDES = {"gateway.md", "streams.md"}
 GUIDES = {path.name for path in ROOT.glob("docs/guides/*.md")} - SLOW_GUIDES
 PAGES = [f"guides/{name}" for name in sorted(GUIDES)] + ["reference/shards.md"]
 # The programs that a page tells its reader to copy.
-EXAMPLES = {"guides/records.md": "deploy/examples/services"}
+EXAMPLES = dict.fromkeys(["guides/records.md", "guides/stateful.md"], "deploy/examples/services")
 
 
 @pytest.mark.parametrize("page", PAGES)
