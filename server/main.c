@@ -399,6 +399,7 @@ int main(int argc, char **argv)
     /* Otherwise Jansson would go on without what it could not allocate. */
     json_set_alloc_funcs(memory_alloc, free);
     log_detect_journal();
+    log_detect_pipe();
     log_reopen_terminal();
     seed_hash_tables();
     handle_broken_invariants();

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <syslog.h>
 #include <termios.h>
@@ -26,6 +27,7 @@ static _Atomic uint32_t lost;   /* lines that were lost since the last one that 
 static _Atomic bool is_cut_off; /* only the beginning of the last line was written */
 static int output_fd = STDERR_FILENO;
 static bool is_journal;
+static int pipe_bytes; /* the size of the output, if that is a pipe */
 static _Atomic bool is_json;
 static log_observer_fn *_Atomic warning_observer;
 
@@ -44,6 +46,17 @@ void log_detect_journal(void)
                  (unsigned long long)status.st_ino);
         is_journal = strcmp(journal, ours) == 0;
     }
+}
+
+void log_detect_pipe(void)
+{
+    pipe_bytes = fcntl(STDERR_FILENO, F_GETPIPE_SZ);
+}
+
+bool log_is_backed_up(void)
+{
+    int unread = 0;
+    return pipe_bytes > 0 && ioctl(output_fd, FIONREAD, &unread) == 0 && unread > pipe_bytes / 2;
 }
 
 /* O_NONBLOCK on standard error itself would also apply to the shell that shares it. */

@@ -20,6 +20,11 @@ enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_INFO, LOG_LEVEL_WARN, LOG_LEVEL_ERRO
  * the time, which the journal adds: "<6>INFO listening ...". */
 void log_detect_journal(void);
 
+/* Finds out whether stderr is a pipe, as in a container. */
+void log_detect_pipe(void);
+/* Whether that pipe is half full, so that lines of little weight should give way. */
+bool log_is_backed_up(void);
+
 /* If stderr is a terminal, writes to it through a private non-blocking descriptor from now on. A
  * terminal that poll() reports as writable may have no room for a whole line. Changes nothing if
  * the terminal cannot be opened. Call it before any thread starts. */

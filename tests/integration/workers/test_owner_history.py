@@ -3,9 +3,11 @@
 import json
 import re
 import signal
+import subprocess
 
 from tests.harness import base, consumers, http_api, worker_api
 from tests.harness.programs import OK, rosterctl
+from tests.harness.timing import wait_until
 
 
 class OwnerHistory(worker_api.Case):
@@ -145,3 +147,22 @@ class OwnerHistory(worker_api.Case):
         self.settle([self.worker("a")], [1])
         for shard, status in ("jobs/0", 200), ("jobs/1", 404), ("missing/0", 404):
             self.assertEqual(self.get(f"/v1/groups/g/owner-history/{shard}").status, status)
+
+
+def test_moves_leave_room_for_other_events_in_a_log_that_is_not_read():
+    names = [f"{'t' * 60}{n}" for n in range(5000)]
+    with worker_api.Throwaway("--log.level=info", stderr=subprocess.PIPE) as node:
+        worker_api.call(node, "POST", "/v1/topics/jobs/shards", {"create": names})
+        worker = worker_api.Member(node)
+        wait_until(lambda: worker.send_heartbeat().get("shards"), 10, "it has no shards")
+        for _ in range(10):  # meanwhile the moves would fill the pipe several times
+            worker.send_heartbeat(wait_ms=200)
+        for n in range(50):
+            worker_api.call(node, "PUT", f"/v1/topics/topic{n}/shards/a")
+        worker.leave()
+
+        log = b""
+        while not re.search(rb"shards_\w+ .* suppressed=\d+", log):
+            assert b" lost=" not in log
+            log += node.stderr.read1()
+    assert log.count(b"shards_created topic=topic") == 50
