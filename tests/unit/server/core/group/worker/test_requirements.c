@@ -147,6 +147,20 @@ Test(requirements, a_restart_without_the_label_does_not_get_the_reserved_shards)
     cr_assert_eq(service.counts.cold_starts + service.counts.warm_starts, 1);
 }
 
+Test(requirements, a_target_from_before_a_change_starts_no_shard)
+{
+    service_require(0, 2, nullptr);
+    start(nullptr);
+    start(nullptr);
+    SERVICE_EXPECT("1 1");
+    int32_t shard = service.owner[0] == A ? 0 : 1;
+    service_stop(A, 0);
+    fixture_wait(100);
+    service_require(shard, 1, "gpu");
+    service_heartbeat(B);
+    cr_assert_eq(service.owner[shard], NOBODY);
+}
+
 Test(requirements, a_group_can_ignore_them)
 {
     service_require(0, 4, "gpu");
