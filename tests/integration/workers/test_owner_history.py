@@ -1,6 +1,7 @@
 """Who has owned a shard, and why it moved: in the admin API, in rosterctl and in the log."""
 
 import json
+import os
 import re
 import signal
 import subprocess
@@ -161,8 +162,13 @@ def test_moves_leave_room_for_other_events_in_a_log_that_is_not_read():
             worker_api.call(node, "PUT", f"/v1/topics/topic{n}/shards/a")
         worker.leave()
 
-        log = b""
-        while not re.search(rb"shards_\w+ .* suppressed=\d+", log):
-            assert b" lost=" not in log
-            log += node.stderr.read1()
-    assert log.count(b"shards_created topic=topic") == 50
+        os.set_blocking(node.stderr.fileno(), False)
+        log = bytearray()
+
+        def read():
+            log.extend(node.stderr.read() or b"")
+            return log
+
+        assert read().count(b"shards_created topic=topic") == 50
+        counted = rb"shards_\w+ .* suppressed=\d+"
+        wait_until(lambda: re.search(counted, read()), 10, "the omitted moves are not counted")

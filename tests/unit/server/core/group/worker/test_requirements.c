@@ -253,6 +253,42 @@ Test(requirements, a_topic_has_a_limited_number_of_labels)
     cr_assert_eq(service_require(0, 1, "more")->error_code, KAFKA_NONE);
 }
 
+Test(requirements, a_label_and_a_list_have_a_limited_length)
+{
+    char list[LIMIT_LABEL_LIST_BYTES + 2] = "";
+    memset(list, 'x', LIMIT_LABEL_BYTES);
+    cr_assert_eq(service_require(0, 1, list)->error_code, KAFKA_NONE);
+    list[LIMIT_LABEL_BYTES] = 'x';
+    cr_assert_eq(service_require(0, 1, list)->error_code, KAFKA_INVALID_REQUEST);
+
+    for (int i = 0; i < LIMIT_LABEL_LIST_BYTES; i++) {
+        list[i] = i % 100 == 99 ? ',' : 'x';
+    }
+    cr_assert_eq(service_require(0, 1, list)->error_code, KAFKA_NONE);
+    cr_assert_eq(service_heartbeat(start(list))->error_code, KAFKA_NONE);
+    list[LIMIT_LABEL_LIST_BYTES] = 'x';
+    cr_assert_eq(service_require(0, 1, list)->error_code, KAFKA_INVALID_REQUEST);
+    cr_assert_eq(service_heartbeat(start(list))->error_code, KAFKA_INVALID_REQUEST);
+}
+
+Test(requirements, shards_beyond_the_limit_of_sets_get_no_owner)
+{
+    for (int32_t shard = 0; shard < LIMIT_REQUIREMENT_SETS + 5; shard++) {
+        char list[32] = "z";
+        size_t len = 1;
+        for (int bit = 0; bit < 10; bit++) {
+            if ((shard >> bit & 1) != 0) {
+                list[len++] = ',';
+                list[len++] = (char)('a' + bit);
+            }
+        }
+        service_require(shard, 1, list);
+    }
+    start("a,b,c,d,e,f,g,h,i,j,z");
+    start(nullptr);
+    SERVICE_EXPECT("1000 0");
+}
+
 Test(requirements, a_worker_cannot_claim_a_rack_by_a_label)
 {
     service_require(0, 1, nullptr);

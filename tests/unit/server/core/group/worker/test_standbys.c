@@ -1,6 +1,7 @@
 /* Workers that keep copies of other members' shards (docs/guides/stateful.md). */
 #include <criterion/criterion.h>
 
+#include "rpc/kafka/codec.h"
 #include "server/core/state/consumer/consumer_group.h"
 #include "tests/unit/server/core/group/worker/service.h"
 
@@ -275,4 +276,36 @@ Test(standbys, with_two_the_loss_of_two_racks_is_warm)
     service_stop(B, 0);
     SERVICE_EXPECT("30");
     cr_assert_eq(service.counts.cold_starts, 0);
+}
+
+Test(standbys, the_highest_settings_work)
+{
+    begin(5, 5);
+    fixture_set(GROUP_SETTING_STANDBYS, LIMIT_STANDBYS);
+    fixture_set(GROUP_SETTING_STANDBY_REFRESH_MS, LIMIT_STANDBY_REFRESH_MS);
+    service_settle();
+    cr_assert_eq(service.counts.loads - service.counts.discards, 5 * (LIMIT_STANDBYS - 1));
+}
+
+/* The small worker is the only possible standby for nearly all shards. */
+Test(standbys, a_worker_has_a_limited_number)
+{
+    fixture_create(0, LIMIT_STANDBY_SHARDS + 100, -1);
+    fixture_set(GROUP_SETTING_STANDBYS, 1);
+    const struct worker_heartbeat_response *response = nullptr;
+    for (int i = 0; i < 3; i++) {
+        struct worker_heartbeat_request *request =
+            codec_new(&fixture.arena, worker_heartbeat_request_schema(), 1);
+        request->group_id = SPAN_LITERAL("g");
+        request->member_id = i == 0 ? SPAN_LITERAL("large") : SPAN_LITERAL("small");
+        request->capacity = i == 0 ? LIMIT_CAPACITY : 1;
+        request->topics = &SPAN_LITERAL("t");
+        request->topics_count = 1;
+        request->prepare_timeout_ms = MINUTE_MS;
+        request->standby_version = 1;
+        request->wait_ms = 0;
+        response = fixture_request(WORKER_REQUEST_WorkerHeartbeat, 0, request);
+        fixture_wait(1000);
+    }
+    cr_assert_eq(response->standby_shards_count, LIMIT_STANDBY_SHARDS);
 }
