@@ -170,8 +170,8 @@ static int32_t find_operands(struct exchange *exchange,
     return count;
 }
 
-/* Appends the operand - and a here-string with the offsets that were set in Kafka. Returns false if
- * none is left, or if one is hidden from the user. */
+/* Begins a pipeline that prints the offsets that were set in Kafka. Returns false if none is left,
+ * or if one is hidden from the user. */
 static bool put_offsets(struct buf *line, struct exchange *exchange, const struct group *group)
 {
     const struct foreign_changes *changes = health_foreign_changes(health_of(exchange), group);
@@ -180,7 +180,7 @@ static bool put_offsets(struct buf *line, struct exchange *exchange, const struc
     }
 
     int32_t count = 0;
-    shell_put(line, " - <<<$'");
+    shell_put(line, "printf '%s\\n'");
     for (int32_t i = 0; i < changes->count; i++) {
         const struct foreign_change *change = &changes->items[i];
         if (change->kafka_offset < 0) {
@@ -192,14 +192,15 @@ static bool put_offsets(struct buf *line, struct exchange *exchange, const struc
             return false;
         }
         char numbers[48];
-        snprintf(numbers, sizeof numbers, ",%d,%lld\\n", change->partition,
+        snprintf(numbers, sizeof numbers, ",%d,%lld", change->partition,
                  (long long)change->kafka_offset);
         /* A valid topic name needs no quoting. */
+        shell_put(line, " ");
         buf_append(line, topic->name.data, topic->name.len);
         shell_put(line, numbers);
         count++;
     }
-    shell_put(line, "'");
+    shell_put(line, " | ");
     return count > 0;
 }
 
@@ -284,6 +285,11 @@ static struct span format_command(struct buf *line,
         }
     }
 
+    if (remedy->operand == OPERAND_OFFSETS) {
+        if (!put_offsets(line, exchange, group)) {
+            return SPAN_NULL;
+        }
+    }
     shell_put(line, "rosterctl ");
     shell_put(line, remedy->noun != NULL ? remedy->noun : "group");
     shell_put(line, " ");
@@ -297,14 +303,11 @@ static struct span format_command(struct buf *line,
     for (int32_t i = 0; i < count; i++) {
         shell_put_word(line, words[i]);
     }
+    if (remedy->operand == OPERAND_OFFSETS) {
+        shell_put(line, " -");
+    }
     if (!has_dash) {
         put_options(line, finding);
-    }
-
-    if (remedy->operand == OPERAND_OFFSETS) {
-        if (!put_offsets(line, exchange, group)) {
-            return SPAN_NULL;
-        }
     }
     return buf_span(line);
 }

@@ -82,6 +82,15 @@ static void defer(json_t *findings, const char *severity)
     json_decref(deferred);
 }
 
+/* Where the word rosterctl ends. A pipeline may come before it, whose words have no blanks. */
+static size_t end_of_program(const char *command)
+{
+    const char *pipe =
+        strncmp(command, "printf ", strlen("printf ")) == 0 ? strstr(command, "| ") : NULL;
+    size_t start = pipe == NULL ? 0 : (size_t)(pipe - command) + strlen("| ");
+    return start + strcspn(command + start, " ");
+}
+
 /* Adds the options that make the finding's suggested command reach this cluster. */
 static void add_connection(const struct ctl *ctl, json_t *finding)
 {
@@ -96,7 +105,7 @@ static void add_connection(const struct ctl *ctl, json_t *finding)
     struct buf line = BUF_EMPTY;
     /* Options end at "--". If the command has that, they go right after the program's name. */
     bool has_separator = strstr(command, " -- ") != NULL;
-    size_t insert_at = has_separator ? strcspn(command, " ") : strlen(command);
+    size_t insert_at = has_separator ? end_of_program(command) : strlen(command);
     buf_append(&line, command, insert_at);
     const char *rest = command + line.len;
     suggestion_put_connection(&line, ctl);

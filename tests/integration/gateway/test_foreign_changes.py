@@ -59,7 +59,7 @@ class Changes(Case):
 
     def run_command(self, finding):
         folder = shlex.quote(str(pathlib.Path(ROSTERCTL).parent))
-        subprocess.run(["bash", "-c", f"PATH={folder}; {finding['command']}"], check=True)
+        subprocess.run(["/bin/sh", "-c", f"PATH={folder}; {finding['command']}"], check=True)
 
     def wait_resolved(self, timeout_s=20):
         wait_until(lambda: not self.finding(), timeout_s, self.cluster.tails)
