@@ -2,7 +2,9 @@
 add_library(health STATIC
     cron_status.c
     lag.c
+    offers.c
     health/backlog.c
+    health/check_balance.c
     health/check_commits.c
     health/check_confined.c
     health/check_cron.c
@@ -24,11 +26,13 @@ add_library(health STATIC
     health/check_rebalancing.c
     health/check_recovery.c
     health/check_rejections.c
+    health/check_requirements.c
     health/check_restarts.c
     health/check_retention.c
     health/check_shards.c
     health/check_silence.c
     health/check_stalled.c
+    health/check_standbys.c
     health/check_stops.c
     health/check_unlisted.c
     health/check_unowned.c
@@ -98,9 +102,11 @@ add_library(admin STATIC
     routes/member.c
     routes/named_shards.c
     routes/owner_epoch.c
+    routes/placement_fields.c
     routes/quotas.c
     routes/shard_change.c
     routes/shard_holders.c
+    routes/shard_plan.c
     routes/shard_sync.c
     routes/shards.c
     routes/topic_change.c

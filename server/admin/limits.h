@@ -30,6 +30,8 @@ enum {
     ADMIN_GROUP_LISTINGS = 2,
     /* Moving groups that get a finding of their own. One more finding counts the others. */
     ADMIN_NAMED_MOVES = 10,
+    /* Groups that the plan for a change of requirements names. It counts the others. */
+    ADMIN_PLANNED_GROUPS = 100,
     /* Shards that one request seals, or whose ends it reports. */
     ADMIN_CHANGED_SHARDS = 5000,
     /* Groups, and topics, in one ACL request. */

@@ -71,6 +71,9 @@ static const struct web_file files[] = {
     {"owners.js", script, (const char8_t[]){
 #embed "web/owners.js" suffix(, 0)
     }},
+    {"placement.js", script, (const char8_t[]){
+#embed "web/placement.js" suffix(, 0)
+    }},
     {"seek.js", script, (const char8_t[]){
 #embed "web/seek.js" suffix(, 0)
     }},

@@ -75,6 +75,8 @@ def body_for(method, path, topic="jobs"):
         return {"topic": topic, "partition_count": 2}
     if path.endswith("/shards"):
         return {"delete": ["a"]}
+    if path.endswith("/shards/plan"):
+        return {"shards": [{"name": "a", "requires": ["gpu"]}]}
     if path.endswith("/plan"):
         return {}
     if path.endswith("/merge"):

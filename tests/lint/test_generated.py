@@ -91,7 +91,7 @@ def constants():
     """Returns {name: value} of the enum constants of the forms 5, 5 * 6 and 5 << 6."""
     sources = (path for pattern in LIMIT_SOURCES for path in ROOT.glob(pattern))
     code = "\n".join(path.read_text(encoding="utf-8") for path in sources)
-    definition = r"\b([A-Z]+_\w+) = (\d+(?: \* \d+)*)(?: << (\d+))?(?=,|\s+(?:}|/\*))"
+    definition = r"\b([A-Z]+_\w+) =\s+(\d+(?: \* \d+)*)(?: << (\d+))?(?=,|\s+(?:}|/\*))"
     return {
         name: math.prod(map(int, factors.split(" * "))) << int(shift or 0)
         for name, factors, shift in re.findall(definition, code)

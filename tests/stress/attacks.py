@@ -2005,6 +2005,28 @@ def _(e, measured):
     delete_topics(e, [[topic]])
 
 
+@attack("admin", "POST /v1/topics/{topic}/shards/plan")
+def _(e, measured):
+    """Each request is about all 90,000 shards of a group, which require a label."""
+    topic, group = e.new_name(), e.new_name()
+    ask_admin(
+        e,
+        "POST",
+        f"/v1/topics/{topic}/shards",
+        [
+            {"create": [f"{i}.{k}" for k in range(e.part(5625))], "requires": ["gpu"]}
+            for i in range(AT_ONCE)
+        ],
+    )
+    member = consumers.Member(e.cluster, group, "m", (topic,))
+    member.send_heartbeat()
+    with measured():
+        ask_admin(e, "POST", f"/v1/topics/{topic}/shards/plan", [{"group": group}] * AT_ONCE)
+    member.leave()
+    member.close()
+    delete_topics(e, [[topic]])
+
+
 @attack("admin", "POST /v1/groups/{group}/plan")
 def _(e, measured):
     """One member has 90,000 shards with weights."""

@@ -10,6 +10,7 @@
 #include "server/admin/health/health.h"
 #include "server/admin/health/shard_status.h"
 #include "server/admin/lag.h"
+#include "server/admin/offers.h"
 #include "server/core/containers/sort.h"
 
 /* The time of this leader's first check of the group. */
@@ -25,6 +26,9 @@ enum leftover {
     LEFTOVER_BACKLOG, /* records that had been waiting for some time */
     LEFTOVER_BLOCKED, /* the work in which it was blocked */
 };
+
+/* The best of a shard's standbys: see check_standbys.c. */
+enum standby_stage { STANDBY_NONE, STANDBY_LOADING, STANDBY_READY };
 
 struct shard_track {
     /* A member.id, from check_members() to check_shards(); 0: none. */
@@ -46,10 +50,12 @@ struct shard_track {
     int32_t deleted_ancestor; /* see find_deleted_ancestor() in check_stops.c; -1: none */
     uint32_t first_owner;     /* since [is_waiting]; the low half of member.id, to save memory */
     int32_t later_owners_ms;  /* for how long it has waited under other owners than that one */
+    int32_t unprotected_ms;   /* for how long it has run without a ready standby */
     struct finding_mark mark; /* from the last complete check */
     bool was_committed;       /* [position] is a committed offset, not an assumed one */
     uint8_t status;           /* enum shard_status */
     uint8_t leftover;         /* enum leftover */
+    uint8_t standby;          /* enum standby_stage, only within check_standbys() */
     bool is_waiting;          /* an owner has had work, and it has not advanced since */
     bool has_first_owner;     /* [first_owner] is set */
     bool is_stalled;          /* the stall timer of check_progress.c has expired */
@@ -112,6 +118,17 @@ struct group_track {
     bool was_poll_timeout_due; /* at the last check that found present members */
     bool were_all_away;        /* at the last check it had members, but none was present */
 
+    /* For check_requirements(). */
+    int64_t followed_ms; /* when the group last followed all requirements of its topics */
+
+    /* For check_standbys(), from the previous check. */
+    bool had_standbys;
+    int32_t ready_count;
+
+    /* For check_balance(). */
+    uint64_t next_suspect; /* the lowest member.id that the next check examines */
+    int64_t balanced_ms;   /* when that member was last not known to be too far above its share */
+
     struct lag_history history;
     uint32_t seeks;           /* group_slot.seeks when the previous check began */
     int64_t topic_dropped_ms; /* checked_ms when a topic was last dropped; 0: never */
@@ -167,6 +184,15 @@ struct check {
 
     /* From check_shards() too: a classic member owns a shard of a topic that it does not read. */
     bool has_unsubscribed_owner;
+
+    /* From check_requirements_topic(). */
+    struct offers *offers;     /* in the arena; NULL: no topic has needed any */
+    bool has_offers;           /* they are for the topic that is being checked */
+    uint64_t unfollowed_topic; /* topic.id; it has requirements, but the group is classic */
+
+    /* From check_balance_track(): the shards that have a load, and no weight. */
+    double reported_load;
+    int32_t reported_count;
 
     /* From check_stalled_track(): the stalled shards that later owners have not advanced. */
     int32_t outlasting_stalls_count;
@@ -303,6 +329,19 @@ void check_lagging_track(const struct check *check,
 /* Whether the assignor divides each topic by itself, regardless of the members' other shards. */
 bool check_lagging_assigns_by_topic(const struct group *group);
 
+/* Prepares check_requirements_shard() for the shards of a topic. May yield. */
+void check_requirements_topic(struct check *check, const struct topic_track *track);
+/* Returns whether no member qualifies for an unowned shard, and reports that if it lasts. */
+bool check_requirements_shard(struct check *check,
+                              const struct topic *topic,
+                              const struct sample *sample);
+
+/* Adds the shard's weight to its owner, for check_balance(). */
+void check_balance_track(struct check *check,
+                         const struct topic *topic,
+                         const struct sample *sample,
+                         struct member_health *owner);
+
 /* Records why the shard does not run, if so. Call it after the status is updated. */
 void check_stops(struct check *check, const struct topic *topic, const struct sample *sample);
 /* Whether records may be waiting in a shard that nobody reads. */
@@ -324,6 +363,8 @@ void *check_sort(struct check *check,
                  size_t count,
                  size_t size,
                  sort_before_fn *is_before);
+/* Sets check->offers for a topic with requirements. May yield, as check_step() does. */
+void check_find_offers(struct check *check, const struct topic *topic);
 /* Finds or starts the track of a topic. At health.max.shards it may cover only the first shards,
  * and other groups' tracks may shrink. Returns NULL if there is none, or [topic] is NULL. */
 struct topic_track *check_topic(struct check *check, const struct topic *topic);
@@ -353,6 +394,9 @@ void check_commits(struct check *check);
 void check_confined(struct check *check);
 void check_lagging(struct check *check);
 void check_unowned(struct check *check);
+void check_requirements(struct check *check);
+void check_standbys(struct check *check);
+void check_balance(struct check *check);
 void check_drains(struct check *check);
 void check_rejections(struct check *check);
 /* As health_rejections.find_repeating(). NULL if no rejections are known. */

@@ -43,7 +43,7 @@ static void check_symptom(struct check *check, enum finding_code code)
         return;
     }
     /* A draining member keeps the shards that no other can take. */
-    struct subscribers others = subscribers_of(check, finding->shards[0].topic, member->id);
+    struct subscribers others = subscribers_of(check, finding->shards[0], member->id);
     finding->remedy = others.has_room ? REMEDY_DRAIN_MEMBER : REMEDY_REPLACE_MEMBER;
 }
 

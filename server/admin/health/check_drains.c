@@ -11,13 +11,13 @@ static bool is_held_back(const struct check *check,
                          enum finding_code code,
                          const struct member *member)
 {
-    if (!subscribers_include(check, member, check->findings[code].shards[0].topic)) {
+    if (!subscribers_include(check, member, check->findings[code].shards[0])) {
         return false;
     }
     enum member_view_role role = member_view_role(check->slot, member);
     /* One that is still draining works on. It may be a worker that is shutting down. But it takes
      * no unowned shards, and stays in that role if no other member has room for its own. */
-    return role == MEMBER_VIEW_DRAINED || (role == MEMBER_VIEW_DRAINING && code == FINDING_UNOWNED);
+    return role == MEMBER_VIEW_DRAINED || (role == MEMBER_VIEW_DRAINING && code != FINDING_LAGGING);
 }
 
 /* Makes the finding name the drained members instead of the owners, if there are any. */
@@ -55,13 +55,16 @@ static bool asks_for_members(const struct finding *finding)
         return false;
     }
     return finding->remedy == REMEDY_UNOWNED || finding->remedy == REMEDY_MAX_SHARDS ||
-           finding->remedy == REMEDY_LAGGING;
+           finding->remedy == REMEDY_MISSING_LABEL || finding->remedy == REMEDY_LAGGING;
 }
 
 void check_drains(struct check *check)
 {
     if (asks_for_members(&check->findings[FINDING_UNOWNED])) {
         advise_undrain(check, FINDING_UNOWNED);
+    }
+    if (asks_for_members(&check->findings[FINDING_MISSING_LABEL])) {
+        advise_undrain(check, FINDING_MISSING_LABEL);
     }
     if (asks_for_members(&check->findings[FINDING_LAGGING])) {
         advise_undrain(check, FINDING_LAGGING);

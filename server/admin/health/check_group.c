@@ -69,6 +69,11 @@ static void check_idle_members(struct check *check)
         return;
     }
 
+    /* Its advice would be that nothing must be done. */
+    if (check->result.unowned[UNOWNED_MISSING_LABEL] > 0) {
+        return;
+    }
+
     /* Workers on a single shard are a leader election, which needs standbys. */
     const struct group *group = check->slot->committed;
     int32_t shards_min = group->had_workers ? 2 : 1;
@@ -120,6 +125,13 @@ static void check_lost_offsets(struct check *check)
     check->findings[FINDING_PAUSED].count = 0;
 }
 
+/* These have a command of their own, because a lower feature level does not know them. */
+static bool has_placement_settings(const struct group *group)
+{
+    return group_policy_setting(group, GROUP_SETTING_STANDBYS, -1) >= 0 ||
+           group_policy_setting(group, GROUP_SETTING_IGNORE_REQUIREMENTS, -1) >= 0;
+}
+
 static void check_policy(struct check *check)
 {
     const struct group *group = check->slot->committed;
@@ -136,6 +148,8 @@ static void check_policy(struct check *check)
     } else if (pins.count > 0 && group_policy_is_live(check->state, group, pins.at)) {
         finding->remedy = REMEDY_IGNORED_PIN;
         finding_add_shard(finding, pins.at->subject, pins.at->partition);
+    } else if (has_placement_settings(group)) {
+        finding->remedy = REMEDY_IGNORED_PLACEMENT;
     }
 }
 

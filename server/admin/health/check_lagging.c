@@ -27,6 +27,7 @@ void check_lagging_track(const struct check *check,
     unpinned->topic_count++;
     if (check_names(sample->track->named_by, FINDING_LAGGING)) {
         unpinned->lagging_topic = sample->topic->id;
+        unpinned->lagging_partition = sample->partition;
     }
     if (unpinned->lagging_topic == sample->topic->id && unpinned->topic_count > 1) {
         unpinned->has_several_in_lagging_topic = true;
@@ -91,8 +92,8 @@ static const struct member_health *find_underused(struct check *check,
         return NULL;
     }
 
-    const struct member_health *other =
-        subscribers_of(check, busiest->unpinned.lagging_topic, busiest->id).least_busy;
+    struct range shard = {busiest->unpinned.lagging_topic, busiest->unpinned.lagging_partition, 1};
+    const struct member_health *other = subscribers_of(check, shard, busiest->id).least_busy;
     if (other == NULL || check_names(other->named_by, FINDING_LAGGING)) {
         return NULL;
     }

@@ -149,8 +149,15 @@ static void check_strikes(struct check *check, const struct sample *sample)
 }
 
 /* Checks an unowned shard of a topic that has subscribers. */
-static void check_unassigned(struct check *check, const struct sample *sample)
+static void check_unassigned(struct check *check,
+                             const struct topic *topic,
+                             const struct sample *sample)
 {
+    bool lacks_labels = check_requirements_shard(check, topic, sample);
+    if (lacks_labels) {
+        check->result.unowned[UNOWNED_MISSING_LABEL]++;
+        return;
+    }
     bool has_limit = group_policy_setting(check->slot->committed, GROUP_SETTING_MAX_SHARDS, 0) > 0;
     enum unowned_reason reason = has_limit ? UNOWNED_LIMIT : UNOWNED_UNASSIGNED;
     check->result.unowned[reason]++;
@@ -253,7 +260,7 @@ static void check_status(struct check *check,
     switch (status) {
         case SHARD_STATUS_UNOWNED:
             if (sample->topic->is_subscribed) {
-                check_unassigned(check, sample);
+                check_unassigned(check, topic, sample);
             } else {
                 check_unsubscribed(check, topic, sample);
             }
@@ -303,13 +310,15 @@ static void check_missing_final_end(struct check *check,
 
 /* ---- All shards ---- */
 
-static void add_to_owner(struct check *check, const struct sample *sample)
+static void add_to_owner(struct check *check,
+                         const struct topic *topic,
+                         const struct sample *sample)
 {
-    struct topic_track *topic = sample->topic;
-    if (topic->first_owner == 0) {
-        topic->first_owner = sample->owner->id;
-    } else if (topic->first_owner != sample->owner->id) {
-        topic->has_several_owners = true;
+    struct topic_track *track = sample->topic;
+    if (track->first_owner == 0) {
+        track->first_owner = sample->owner->id;
+    } else if (track->first_owner != sample->owner->id) {
+        track->has_several_owners = true;
     }
 
     struct member_health *owner = member_health_find(&check->result.members, sample->owner->id);
@@ -318,6 +327,7 @@ static void add_to_owner(struct check *check, const struct sample *sample)
         owner->lag = lag_sum(owner->lag, sample->raw.offsets);
         owner->time_lag_ms = lag_max_ms(owner->time_lag_ms, &sample->raw);
         check_lagging_track(check, sample, owner);
+        check_balance_track(check, topic, sample, owner);
     }
 }
 
@@ -425,7 +435,7 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
     }
     add_to_totals(check, sample);
     if (sample->owner != NULL) {
-        add_to_owner(check, sample);
+        add_to_owner(check, topic, sample);
     }
 }
 
@@ -456,6 +466,7 @@ static void check_partitions(struct check *check, struct topic_track *track)
                              state_topic_by_id(check->state, track->id));
     }
 
+    check_requirements_topic(check, track);
     track->had_work = false;
     track->has_several_owners = false;
     track->first_owner = 0;

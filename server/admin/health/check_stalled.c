@@ -55,7 +55,7 @@ static void check_overload(struct check *check, struct finding *finding)
         return;
     }
 
-    struct subscribers idle = subscribers_of(check, finding->shards[0].topic, owner->id);
+    struct subscribers idle = subscribers_of(check, finding->shards[0], owner->id);
     if (idle.count > 0) {
         finding_append_detail(finding, "one member has all %d shards, and advances in others",
                               owner->shards_count);

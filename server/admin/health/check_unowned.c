@@ -27,7 +27,7 @@ static void check_max_shards(struct check *check, struct finding *finding)
     if (limit == 0) {
         return;
     }
-    struct subscribers subscribers = subscribers_of(check, finding->shards[0].topic, 0);
+    struct subscribers subscribers = subscribers_of(check, finding->shards[0], 0);
     if (subscribers.count == 0 || subscribers.has_room) {
         return;
     }

@@ -368,6 +368,17 @@ void *check_sort(struct check *check,
     return sorted;
 }
 
+void check_find_offers(struct check *check, const struct topic *topic)
+{
+    if (check->offers == NULL) {
+        check->offers = arena_alloc(&check->health->arena, sizeof *check->offers);
+    }
+    uint64_t failures = soft_ensure_failures();
+    struct offers_query query = {check->state, check->id, topic->id, &topic->requirements->labels};
+    offers_find(check->offers, query, &check->health->arena, check->yield);
+    resume_after_yield(check, failures);
+}
+
 /* A check that has skipped a step may have missed a finding, so the group is not called healthy. */
 static void report_broken_invariants(struct check *check)
 {
@@ -450,6 +461,9 @@ static void draw_conclusions(struct check *check)
     check_confined(check);
     check_lagging(check);
     check_unowned(check);
+    check_requirements(check);
+    check_standbys(check);
+    check_balance(check);
     check_drains(check);
     check_rejections(check);
     check_rebalancing(check);

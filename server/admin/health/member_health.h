@@ -9,20 +9,23 @@
 /* Some of a member's shards, as check_lagging.c counts them. Topics are given by topic.id. */
 struct member_shards {
     int32_t count;
-    int32_t topic_count;    /* of these, those in [topic] */
-    uint64_t topic;         /* of the last one counted */
-    uint64_t lagging_topic; /* of the last one that is lagging; 0: none is */
+    int32_t topic_count;       /* of these, those in [topic] */
+    uint64_t topic;            /* of the last one counted */
+    uint64_t lagging_topic;    /* of the last one that is lagging; 0: none is */
+    int32_t lagging_partition; /* of that one */
     bool has_several_in_lagging_topic;
 };
 
 struct member_health {
-    uint64_t id;          /* member.id */
-    int64_t lag;          /* the sum over its shards; -1: unknown */
-    int64_t time_lag_ms;  /* the maximum over its shards; -1: unknown */
-    int32_t shards_count; /* that it owns */
-    int32_t restarts;     /* see check_restarts.c */
-    int64_t silent_ms;    /* 0: it is not silent; see check_silence.c */
-    uint64_t named_by;    /* a bit for each finding_code; see check_marks.c */
+    uint64_t id;           /* member.id */
+    int64_t lag;           /* the sum over its shards; -1: unknown */
+    int64_t time_lag_ms;   /* the maximum over its shards; -1: unknown */
+    int32_t shards_count;  /* that it owns */
+    int32_t weighed_count; /* of these, those with a weight or a load; see check_balance.c */
+    double weight;         /* the sum over those */
+    int32_t restarts;      /* see check_restarts.c */
+    int64_t silent_ms;     /* 0: it is not silent; see check_silence.c */
+    uint64_t named_by;     /* a bit for each finding_code; see check_marks.c */
     struct member_shards unpinned;
     struct finding_mark mark;
     bool is_overdue; /* see check_silence.c */

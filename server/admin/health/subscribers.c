@@ -2,13 +2,20 @@
 
 #include "server/core/view/member_view.h"
 
-bool subscribers_include(const struct check *check, const struct member *member, uint64_t topic)
+bool subscribers_include(const struct check *check, const struct member *member, struct range shard)
 {
     if (consumer_is_worker(member) && member->consumer->worker->capacity == 0) {
         return false;
     }
-    const struct topic *found = state_topic_by_id(check->state, topic);
-    return found != NULL && group_member_subscribes(check->slot->committed, member, found);
+    const struct group *group = check->slot->committed;
+    const struct topic *topic = state_topic_by_id(check->state, shard.topic);
+    if (topic == NULL || !group_member_subscribes(group, member, topic)) {
+        return false;
+    }
+    /* A classic group does not follow requirements. */
+    uint64_t lacking =
+        member->consumer == NULL ? 0 : group_requirements_lacking(group, member, topic);
+    return group_requirements_allow(topic, shard.first, lacking);
 }
 
 static bool is_active(const struct check *check, const struct member *member)
@@ -35,7 +42,7 @@ static void add_subscriber(struct subscribers *subscribers,
     }
 }
 
-struct subscribers subscribers_of(struct check *check, uint64_t topic, uint64_t except)
+struct subscribers subscribers_of(struct check *check, struct range shard, uint64_t except)
 {
     struct subscribers subscribers = {0};
     for (int32_t i = 0; i < check->result.members.count; i++) {
@@ -44,7 +51,7 @@ struct subscribers subscribers_of(struct check *check, uint64_t topic, uint64_t 
         if (member == NULL || member->id == except) {
             continue;
         }
-        if (is_active(check, member) && subscribers_include(check, member, topic)) {
+        if (is_active(check, member) && subscribers_include(check, member, shard)) {
             add_subscriber(&subscribers, check, member, listed);
         }
         check_step(check, member_bytes(member));

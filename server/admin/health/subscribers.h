@@ -1,13 +1,15 @@
-/* The members that could take a topic's shards. Advice that counts on other members, or asks for
+/* The members that could take a shard. Advice that counts on other members, or asks for
  * new ones, is checked against these. */
 #ifndef SERVER_ADMIN_HEALTH_SUBSCRIBERS_H
 #define SERVER_ADMIN_HEALTH_SUBSCRIBERS_H
 
 #include "server/admin/health/check.h"
 
-/* Whether the member wants any of the topic's shards, and not only pinned ones. It may still be
- * drained or full. [topic] is a topic.id. */
-bool subscribers_include(const struct check *check, const struct member *member, uint64_t topic);
+/* Whether the member wants any of the topic's shards, and not only pinned ones, and has the labels
+ * for [shard]. It may still be drained or full. */
+bool subscribers_include(const struct check *check,
+                         const struct member *member,
+                         struct range shard);
 
 /* Such members, without the spares and those that are drained or away. */
 struct subscribers {
@@ -18,6 +20,6 @@ struct subscribers {
 
 /* Leaves out the member with the id [except], unless that is 0. Call it after check_shards().
  * May yield. */
-struct subscribers subscribers_of(struct check *check, uint64_t topic, uint64_t except);
+struct subscribers subscribers_of(struct check *check, struct range shard, uint64_t except);
 
 #endif

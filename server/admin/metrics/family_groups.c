@@ -76,13 +76,16 @@ void family_groups_partitions(struct exposition *out,
 void family_groups_unowned(struct exposition *out, const struct group_scan *scan)
 {
     static const char *const reasons[UNOWNED_REASONS] = {"paused", "backing_off", "no_subscriber",
-                                                         "limit", "unassigned"};
+                                                         "limit",  "unassigned",  "missing_label"};
     for (int32_t i = 0; i < scan->groups_count; i++) {
         const struct group_scan_group *group = &scan->groups[i];
         if (group->stalled_ms < 0) {
             continue; /* the health monitor has no result for it */
         }
         for (int k = 0; k < UNOWNED_REASONS; k++) {
+            if (k == UNOWNED_MISSING_LABEL && group->unowned[k] == 0) {
+                continue; /* most groups have no requirements, and need no series for them */
+            }
             const char *labels =
                 exposition_print(out->arena, "%s,reason=\"%s\"", group->labels, reasons[k]);
             put_series(out, labels, group->unowned[k], EXPOSITION_WHOLE);

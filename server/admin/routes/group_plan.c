@@ -3,6 +3,8 @@
 #include "server/core/group/consumer/target/group_plan.h"
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
+#include "server/admin/routes/placement_fields.h"
+#include "server/core/state/topic/shard_names.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
@@ -39,7 +41,7 @@ static void write_member(struct buf *out, const struct planned_member *member)
     json_writer_end_object(out);
 }
 
-static void write_move(struct buf *out, const struct planned_move *move)
+static void write_move(struct buf *out, const struct state *state, const struct planned_move *move)
 {
     json_writer_begin_object(out);
     json_writer_set_text(out, "topic", move->topic);
@@ -47,6 +49,11 @@ static void write_move(struct buf *out, const struct planned_move *move)
     json_writer_set_real(out, "load", move->load);
     json_writer_set_text(out, "from_member_id", group_plan_member_id(move->from));
     json_writer_set_text(out, "to_member_id", group_plan_member_id(move->to));
+    const struct topic *topic = state_topic(state, move->topic);
+    int32_t partition = topic == NULL ? -1 : shard_names_find(topic, move->shard);
+    if (partition >= 0) {
+        placement_fields_set_requires(out, topic, partition);
+    }
     json_writer_end_object(out);
 }
 
@@ -66,7 +73,7 @@ void group_plan_route_respond(struct exchange *exchange, const void *response)
     json_writer_set_array(out, "moves");
     for (int32_t i = 0; i < plan->moves_count; i++) {
         if (authz_may_describe(exchange, ACL_TOPIC, plan->moves[i].topic)) {
-            write_move(out, &plan->moves[i]);
+            write_move(out, exchange_state(exchange), &plan->moves[i]);
             page_yield(exchange);
         } else {
             yield_steps(exchange->yield, 1);

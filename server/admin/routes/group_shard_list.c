@@ -18,6 +18,7 @@
 #include "server/admin/routes/cursor_fields.h"
 #include "server/admin/routes/group_summary.h"
 #include "server/admin/routes/member.h"
+#include "server/admin/routes/placement_fields.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/offsets/offset_metadata.h"
@@ -83,6 +84,8 @@ struct listing {
     int32_t count;
     bool has_more;
     bool has_hidden_topics;
+    bool has_requirements;  /* a listed topic has some */
+    struct offers **offers; /* parallel to topics.ids; NULL: not needed so far */
 
     /* Of the shards that match all filters but the status. */
     int64_t counts[SHARD_STATUSES];
@@ -357,6 +360,8 @@ static void scan_topic(struct listing *list, int32_t index)
         return;
     }
 
+    list->has_requirements |= topic->requirements != NULL;
+
     struct entry entry = {.topic = index};
     int32_t end = topic->partitions_count;
     if (!span_is_null(query->shard)) {
@@ -400,12 +405,63 @@ static void write_owner(struct buf *out, const char *name, const struct row *row
     json_writer_end_object(out);
 }
 
-static void write_row(struct buf *out,
-                      struct arena *arena,
+/* Whether requirements could be the reason why the shard has no owner. */
+static bool may_lack_labels(const struct row *row, int32_t partition)
+{
+    const struct group *group = row->slot->committed;
+    if (row->status != SHARD_STATUS_UNOWNED || requirements_of(row->topic, partition) == 0) {
+        return false;
+    }
+    bool is_server_assigned = group->consumer != NULL && group->members_count > 0;
+    return is_server_assigned && group_requirements_apply(group, row->topic);
+}
+
+/* Finds the offers that write_placement() needs for the page. May yield. */
+static void find_offers(struct listing *list)
+{
+    struct exchange *exchange = list->exchange;
+    list->offers =
+        arena_alloc(&exchange->arena, (size_t)list->topics.count * sizeof(struct offers *));
+    for (int32_t i = 0; i < list->count; i++) {
+        const struct entry *entry = list->page[i];
+        struct row row;
+        bool is_unknown = list->offers[entry->topic] == NULL && read_row(list, entry, &row);
+        if (is_unknown && may_lack_labels(&row, entry->partition)) {
+            struct offers_query query = {exchange_state(exchange), list->topics.group,
+                                         row.topic->id, &row.topic->requirements->labels};
+            list->offers[entry->topic] = arena_alloc(&exchange->arena, sizeof(struct offers));
+            offers_find(list->offers[entry->topic], query, &exchange->arena, exchange->yield);
+        }
+        yield_steps(exchange->yield, SHARD_STEPS);
+    }
+}
+
+/* Counts steps, but does not yield. */
+static void write_placement(const struct listing *list,
+                            const struct row *row,
+                            const struct entry *entry)
+{
+    struct buf *out = &list->exchange->text;
+    const struct topic *topic = row->topic;
+    int32_t partition = entry->partition;
+    placement_fields_set_requires(out, topic, partition);
+    const struct offers *offers = list->has_requirements ? list->offers[entry->topic] : NULL;
+    if (offers != NULL && offers_are_current(offers, topic) && may_lack_labels(row, partition)) {
+        uint64_t missing = offers_missing(offers, row->slot->committed, topic, partition,
+                                          requirements_of(topic, partition));
+        placement_fields_set_missing(out, offers, missing);
+    }
+    list->exchange->yield->steps +=
+        placement_fields_set_standbys(out, row->slot, topic->id, partition);
+}
+
+static void write_row(const struct listing *list,
                       const struct row *row,
                       struct entry *entry,
                       bool may_change)
 {
+    struct buf *out = &list->exchange->text;
+    struct arena *arena = &list->exchange->arena;
     json_writer_begin_object(out);
     json_writer_set_text(out, "shard", write_id(entry, row->topic));
     json_writer_set_text(out, "topic", row->topic->name);
@@ -413,6 +469,7 @@ static void write_row(struct buf *out,
     json_writer_set_string(out, "status", shard_status_name(row->status));
     health_report_set_mark(out, row->mark);
     write_owner(out, "owner", row, entry->partition);
+    write_placement(list, row, entry);
     json_writer_set_optional(out, "committed", row->lag.committed);
     if (offset_row_is_finished(row->offset)) {
         json_writer_set_bool(out, "finished", true);
@@ -476,6 +533,9 @@ static void write_page(const struct listing *list)
     if (list->has_hidden_topics) {
         json_writer_set_bool(out, "has_hidden_topics", true);
     }
+    if (list->has_requirements) {
+        json_writer_set_bool(out, "has_requirements", true);
+    }
     json_writer_set_object(out, "status_counts");
     for (enum shard_status status = 0; status < SHARD_STATUSES; status++) {
         json_writer_set_number(out, shard_status_name(status), list->counts[status]);
@@ -504,7 +564,7 @@ static void write_page(const struct listing *list)
         struct row row;
         if (read_row(list, entry, &row)) {
             bool may_read = authz_allows(exchange, ACL_READ, ACL_TOPIC, row.topic->name);
-            write_row(out, &exchange->arena, &row, entry, may_change && may_read);
+            write_row(list, &row, entry, may_change && may_read);
             page_yield(exchange);
         }
     }
@@ -533,5 +593,8 @@ void group_shard_list_respond(struct exchange *exchange, const void *response)
         yield_steps(exchange->yield, 1);
     }
     list.has_more |= is_complete(&list);
+    if (list.has_requirements) {
+        find_offers(&list);
+    }
     write_page(&list);
 }

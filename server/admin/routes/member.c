@@ -5,6 +5,7 @@
 #include "rpc/kafka/codec.h"
 #include "server/admin/health/health.h"
 #include "server/admin/health/report.h"
+#include "server/admin/routes/placement_fields.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group/member_label.h"
 #include "server/core/state/group/rebalance_history.h"
@@ -29,9 +30,11 @@ struct member_copy {
 
     /* In a consumer group. */
     const char *state; /* NULL: the group is a classic one */
-    struct span rack, regex, address, process;
+    struct span rack, labels, regex, address, process;
     bool is_worker;
-    int32_t capacity; /* of a worker */
+    int32_t capacity;      /* of a worker */
+    int64_t standby_count; /* -1: it cannot be a standby */
+    int64_t ready_standby_count;
     const char *role;
     int64_t failures;  /* -1: unknown */
     struct span names; /* of topics, each behind two bytes with its length */
@@ -200,6 +203,7 @@ static void copy_consumer(struct arena *arena,
     copy->is_worker = consumer_is_worker(member);
     copy->capacity = copy->is_worker ? consumer->worker->capacity : 0;
     copy->rack = arena_copy(arena, consumer->subscription->rack_id);
+    copy->labels = arena_copy(arena, consumer->subscription->labels);
     copy->regex = arena_copy(arena, consumer->subscription->regex);
     copy->address = arena_copy(arena, consumer_worker_of(member)->address);
     copy->process = arena_copy(arena, consumer_worker_of(member)->process);
@@ -225,6 +229,15 @@ static const char *role_of(const struct group_slot *slot, const struct member *m
     return names[member_view_role(slot, member)];
 }
 
+static void copy_standby(struct arena *arena, struct standby_view view, struct member_copy *copy)
+{
+    if (view.is_capable) {
+        struct range_set ready = range_set_and(arena, &view.ready, &view.shards);
+        copy->standby_count = range_set_partitions(&view.shards);
+        copy->ready_standby_count = range_set_partitions(&ready);
+    }
+}
+
 const struct member_copy *member_copy(struct arena *arena,
                                       const struct group_slot *slot,
                                       const struct member *member)
@@ -235,6 +248,7 @@ const struct member_copy *member_copy(struct arena *arena,
         .group = group->id,
         .id = member->id,
         .role = role_of(slot, member),
+        .standby_count = -1,
         .failures = member_view_failures(slot, member),
         .member_id = arena_copy(arena, member->member_id),
         .instance_id = arena_copy(arena, member->instance_id),
@@ -248,6 +262,7 @@ const struct member_copy *member_copy(struct arena *arena,
     };
     if (member->consumer != NULL) {
         copy_consumer(arena, member, copy);
+        copy_standby(arena, member_view_standby(slot, member), copy);
     } else if (span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
         if (member->protocols->count > 0) {
             copy->subscription = arena_copy(arena, member->protocols->at[0].metadata);
@@ -465,6 +480,11 @@ int32_t member_respond(struct exchange *exchange, const struct member_copy *memb
     json_writer_set_string(out, "protocol", protocol_of(member));
     if (member->is_worker) {
         json_writer_set_number(out, "capacity", member->capacity);
+    }
+    placement_fields_set_labels(out, member->labels);
+    if (member->standby_count >= 0) {
+        json_writer_set_number(out, "standby_count", member->standby_count);
+        json_writer_set_number(out, "ready_standby_count", member->ready_standby_count);
     }
     if (!span_is_null(member->process)) {
         json_writer_set_text(out, "process", member->process);

@@ -4,6 +4,7 @@
 #include "server/admin/handlers.h"
 #include "server/admin/health/report.h"
 #include "server/admin/lag.h"
+#include "server/admin/routes/placement_fields.h"
 #include "server/admin/routes/topic_page.h"
 #include "server/core/coordinator.h"
 #include "server/core/state/state.h"
@@ -111,6 +112,7 @@ static void write_shard(struct buf *out,
     if (topic->labels != NULL) {
         write_label(out, exchange, &label);
     }
+    placement_fields_set_requires(out, topic, partition);
     if (shard->is_stream) {
         json_writer_set_bool(out, "stream", true);
     }

@@ -21,6 +21,7 @@ import { healthBadge, showFindings, showPauses } from './health.js';
 import { historyCharts } from './lag_history.js';
 import { readMembers, showMembers } from './members.js';
 import { showOverview } from './overview.js';
+import { placementSettings } from './placement.js';
 import { areCronJobs, readShards, shardsLabel, showShards, statusText, total } from './shards.js';
 import { sparklines } from './sparkline.js';
 import { timeline, timelineLimit } from './timeline.js';
@@ -34,6 +35,7 @@ function summary(head, settings) {
   if (settings.max_shards) {
     parts.push(`At most ${number(settings.max_shards)} shards per member`);
   }
+  parts.push(...placementSettings(settings));
   if (settings.health_threshold_ms) {
     parts.push(`Health threshold ${duration(settings.health_threshold_ms)}`);
   }

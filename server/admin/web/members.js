@@ -25,6 +25,7 @@ import {
   unavailable,
 } from './components.js';
 import { h } from './dom.js';
+import { labelList, standbyCounts } from './placement.js';
 import { areCronJobs, readShards, shardsLabel, showShards, total } from './shards.js';
 import { sparklines } from './sparkline.js';
 import { topicLink } from './topics.js';
@@ -135,6 +136,8 @@ function showProperties(member) {
     Client: clientOf(member),
     Address: member.address,
     Rack: member.rack,
+    Labels: labelList(member.labels),
+    'Standby for': standbyCounts(member),
     Topics: member.subscribed_topics?.map(topicLink),
     Pattern: member.subscribed_regex,
     Capacity: member.capacity?.toString(), // as a number, 0 would be left out

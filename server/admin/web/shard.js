@@ -18,6 +18,7 @@ import { jobBadge, lastRun, nextRun } from './cron.js';
 import { h } from './dom.js';
 import { showPauses } from './health.js';
 import { showOwners } from './owners.js';
+import { showRequirements, showStandbys } from './placement.js';
 import { seekButton } from './seek.js';
 import { lastCommit, ownerLink, statusBadges } from './shards.js';
 import { sparklines } from './sparkline.js';
@@ -99,6 +100,8 @@ function showProperties(row, policy) {
     Text: !cursorOf(row) && showText(row),
     Timestamp: hasTimestamp && timestamp(row.timestamp_ms),
     'End offset': row.end !== null && number(row.end),
+    Requires: showRequirements(row),
+    Standbys: showStandbys(row),
     'Pinned to': pin && labelOf(pin.member),
     'Owner epoch': row.owner?.owner_epoch,
     Topic: topicLink(row.topic),
@@ -118,7 +121,11 @@ export async function shard(cluster, route) {
   const group = currentGroup(page.group);
   const history = await read(`${path}/owner-history/${row.shard}`);
 
-  giveLabels([row.owner, ...rebalances.map((rebalance) => rebalance.member)]);
+  giveLabels([
+    row.owner,
+    ...(row.standby_members ?? []),
+    ...rebalances.map((rebalance) => rebalance.member),
+  ]);
   return [
     groupCrumbs(page.group),
     heading(row.shard, statusBadges(row), showActions(group, page, policy, nowMs)),

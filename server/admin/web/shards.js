@@ -19,6 +19,7 @@ import {
 } from './components.js';
 import { lastRun, nextRun } from './cron.js';
 import { h } from './dom.js';
+import { showRequirements, showStandbys } from './placement.js';
 
 const ROWS = 25;
 const MARKED_MS = 4000; // how long a shard stands out after it has moved
@@ -162,6 +163,12 @@ function columnsFor({ shards, totals }, nowMs, showsOwner) {
     // A phone shows the owner below the name, which leaves room for the lag.
     columns.Shard = (shard) => [nameCell(shard), h('small.narrow', ownerLink(shard))];
     columns['Owner.owner.wide'] = ownerLink;
+  }
+  if (shards.some((shard) => shard.standby_members)) {
+    columns['Standbys.wide'] = showStandbys;
+  }
+  if (shards.some((shard) => shard.requires)) {
+    columns['Requires.wide'] = showRequirements;
   }
   if (areCronJobs(shards)) {
     columns['Last run.number.wide'] = (shard) => lastRun(shard.cron, nowMs);

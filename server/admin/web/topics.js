@@ -3,6 +3,7 @@ import { list, parameters } from './api.js';
 import { after, badge, count, crumbs, number, pager, search, table } from './components.js';
 import { h } from './dom.js';
 import { groupTable } from './groups.js';
+import { labelList } from './placement.js';
 
 const ROWS = 25;
 
@@ -61,6 +62,9 @@ function showShards(page) {
     'Weight.number.wide': (shard) => number(shard.weight || null),
     'End offset.number': (shard) => number(shard.end),
   };
+  if (page.shards.some((shard) => shard.requires)) {
+    columns.Requires = (shard) => labelList(shard.requires) ?? '–';
+  }
   const rows = table(page.shards, columns, 'No shard matches.');
   return h('section.shards', tools, rows, pager('pages', page, ROWS));
 }

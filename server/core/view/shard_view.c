@@ -126,24 +126,39 @@ int64_t shard_view_time_lag_ms(const struct group_slot *slot,
     return lag->value + max(now_ms - current_ms, 0);
 }
 
+/* NULL: the shard has no recent report. */
+static const struct shard_load *find_load(const struct group_slot *slot,
+                                          uint64_t topic,
+                                          int32_t partition,
+                                          int64_t now_ms)
+{
+    const struct consumer_runtime *runtime = find_runtime(slot);
+    if (runtime == NULL) {
+        return NULL;
+    }
+    const struct topic_loads *loads = sorted_array_find(&runtime->balance.loads.topics, topic);
+    if (loads == NULL) {
+        return NULL;
+    }
+    const struct shard_load *shard = sparse_find(&loads->shards, sizeof *shard, partition);
+    return shard != NULL && shard->known_until_ms > now_ms ? shard : NULL;
+}
+
+bool shard_view_has_load(const struct group_slot *slot,
+                         uint64_t topic,
+                         int32_t partition,
+                         int64_t now_ms)
+{
+    return find_load(slot, topic, partition, now_ms) != NULL;
+}
+
 double shard_view_load(const struct group_slot *slot,
                        uint64_t topic,
                        int32_t partition,
                        int64_t now_ms)
 {
-    const struct consumer_runtime *runtime = find_runtime(slot);
-    if (runtime == NULL) {
-        return 0;
-    }
-    const struct topic_loads *loads = sorted_array_find(&runtime->balance.loads.topics, topic);
-    if (loads == NULL) {
-        return 0;
-    }
-    const struct shard_load *shard = sparse_find(&loads->shards, sizeof *shard, partition);
-    if (shard == NULL || shard->known_until_ms <= now_ms) {
-        return 0;
-    }
-    return (double)shard->load;
+    const struct shard_load *shard = find_load(slot, topic, partition, now_ms);
+    return shard == NULL ? 0 : (double)shard->load;
 }
 
 bool shard_view_is_pinned(const struct group_slot *slot, uint64_t topic, int32_t partition)

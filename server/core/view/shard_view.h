@@ -65,6 +65,11 @@ int64_t shard_view_time_lag_ms(const struct group_slot *slot,
                                uint64_t topic,
                                int32_t partition,
                                int64_t now_ms);
+/* Whether the shard has a recent report of its load, which may be 0. */
+bool shard_view_has_load(const struct group_slot *slot,
+                         uint64_t topic,
+                         int32_t partition,
+                         int64_t now_ms);
 /* The smoothed load, or 0 without a recent report. */
 double shard_view_load(const struct group_slot *slot,
                        uint64_t topic,

@@ -90,7 +90,9 @@ static bool check_text(const struct body_parser *parser, struct span text)
         }
         scan_byte(&scan, text.data[i]);
         if (parser->is_sync && scan.values > HTTP_SYNC_JSON_VALUES) {
-            return reject(parser, "it is longer than a list of %d names or %d stream shards",
+            return reject(parser,
+                          "it is longer than a list of %d names or %d stream shards; fewer fit if "
+                          "they have requirements",
                           LIMIT_SYNC_NAMES, LIMIT_SYNC_STREAM_SHARDS);
         }
         if (scan.slow_characters > HTTP_JSON_SLOW_CHARACTERS) {

@@ -396,6 +396,8 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             found = self.request(cluster, leader, "GET", path, topic="story", name="0")
             self.assertEqual(found.status, 200)
         self.request(cluster, leader, "POST", "/v1/groups/{group}/plan", {}, group="assigned")
+        path = "/v1/topics/{topic}/shards/plan"
+        self.request(cluster, leader, "POST", path, {"shards": []}, topic="story")
         path = "/v1/groups/{group}/offsets"
         self.request(cluster, leader, "GET", path, query="?timestamp_ms=0")
         path = "/v1/groups/{group}/seek"
