@@ -68,6 +68,7 @@ add_executable(rosterctl
     commands/groups.c
     commands/list_command.c
     commands/named_shards.c
+    commands/requirements.c
     commands/offsets_csv.c
     commands/offsets_json.c
     commands/quota.c
@@ -81,6 +82,7 @@ add_executable(rosterctl
     commands/shard_holders.c
     commands/shard_lineage.c
     commands/shard_list.c
+    commands/shard_placement.c
     commands/shard_sync.c
     commands/topic_import.c
     commands/topics.c

@@ -15,6 +15,8 @@
 #define NO_OPTIONS {0}
 #define WATCH {"watch", "", "repeats the command every two seconds", FIELD(watches, bool), 'w'}
 #define EXECUTE FLAG(executes, "execute", "applies the change; the default is a dry run")
+/* See commands/requirements.h. */
+#define GUARD FLAG(executes, "execute", "proceeds even if a running shard would lose its owner")
 #define IF_NOT_EXISTS(help) FLAG(may_exist, "if-not-exists", help)
 #define FORCE_STANDALONE \
     FLAG(is_forced, "force", "proceeds despite recent commits by non-members")

@@ -78,6 +78,9 @@ struct ctl {
         const char *heartbeat_interval;
         const char *health_threshold;
         const char *disabled_findings;
+        const char *standbys;
+        const char *standby_refresh;
+        const char *ignore_requirements;
         const char *start_from;
     } group_set;
     struct {
@@ -94,6 +97,8 @@ struct ctl {
     struct {
         const char *weight;
         const char *parents;
+        const char *require;
+        bool requires_nothing;
     } shard_create;
     struct {
         bool is_plaintext;

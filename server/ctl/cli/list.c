@@ -122,6 +122,22 @@ void list_print_section(const json_t *list, const char *head, const char *member
     }
 }
 
+bool list_has_values(const json_t *list, const char *member)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *value = json_object_get(json_array_get(list, i), member);
+        if (value != NULL && !json_is_null(value)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *list_mark_if_empty(const json_t *list, const char *member)
+{
+    return list_has_values(list, member) ? "" : "+";
+}
+
 struct listing {
     struct ctl_table table;
     const char *items, *members;

@@ -18,6 +18,11 @@ void list_print(const json_t *list, const char *head, const char *members);
 /* Prints an empty line and the list, unless it is empty. */
 void list_print_section(const json_t *list, const char *head, const char *members);
 
+/* Whether an item of [list] has this [member], other than null. */
+bool list_has_values(const json_t *list, const char *member);
+/* The mark for table_open() that hides a column without values, unless the table is wide. */
+const char *list_mark_if_empty(const json_t *list, const char *member);
+
 /* Adds a cell with a [member] of [item]. After the mark % it is milliseconds, shown as "2.5m".
  * After @ it is a time, shown as "in 2m" or "2m ago". */
 struct ctl_table;

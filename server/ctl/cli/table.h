@@ -7,7 +7,7 @@
 
 #include "rpc/base/buf.h"
 
-enum { TABLE_COLUMNS_MAX = 16, TABLE_WIDTH = 100 };
+enum { TABLE_COLUMNS_MAX = 20, TABLE_WIDTH = 100 };
 
 struct ctl_table {
     size_t columns;

@@ -11,6 +11,7 @@
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/group_rows.h"
+#include "server/ctl/commands/shard_placement.h"
 #include "server/ctl/ctl.h"
 
 enum { ATTEMPTS = 3, PAGE_SHARDS = 500 };
@@ -24,6 +25,7 @@ struct description {
     struct json_items lists[LISTS]; /* for JSON */
     struct group_rows rows;         /* for the table, like the next */
     json_t *failures; /* the ownerships of failing shards, and paused ones with an error */
+    bool has_requirements;
 };
 
 static void description_init(struct description *description, bool is_json)
@@ -176,7 +178,7 @@ static enum ctl_status fetch_status_list(struct client *client,
 /* Adds "statuses", which maps "TOPIC/SHARD" to the status of each shard that is not advancing. */
 static enum ctl_status add_statuses(struct client *client,
                                     const char *name,
-                                    const struct description *description)
+                                    struct description *description)
 {
     static const char *const wanted[] = {"failing", "backing_off", "stalled",  "paused",
                                          "waiting", "finished",    "unlisted", "unknown"};
@@ -193,6 +195,7 @@ static enum ctl_status add_statuses(struct client *client,
             json_decref(list.status);
         }
     }
+    description->has_requirements = ctl_is_true(first, "has_requirements");
     json_object_set_new(description->group, "statuses", statuses);
     json_decref(first);
     free(path);
@@ -434,6 +437,21 @@ static enum ctl_status add_settings(struct client *client, const char *name, jso
     return status;
 }
 
+/* Adds "placements" to a group that has requirements or standbys. Call it after add_settings(). */
+static enum ctl_status add_placements(struct client *client,
+                                      const char *name,
+                                      const struct description *description)
+{
+    bool has_standbys =
+        ctl_integer(json_object_get(description->group, "settings"), "standbys") > 0;
+    if (!description->has_requirements && !has_standbys) {
+        return CTL_OK;
+    }
+    json_t *placements = json_array();
+    json_object_set_new(description->group, "placements", placements);
+    return shard_placement_fetch(client, name, placements);
+}
+
 enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)
 {
     struct description description;
@@ -454,12 +472,17 @@ enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK) {
         status = add_settings(ctl->client, argv[0], group);
     }
+    if (status == CTL_OK) {
+        status = add_placements(ctl->client, argv[0], &description);
+    }
 
     if (status == CTL_OK && ctl->is_json) {
         json_items_print_object(group, description.lists, LISTS);
     } else if (status == CTL_OK) {
         print(group, &description.rows);
         print_failures(description.failures);
+        shard_placement_print(json_object_get(group, "placements"),
+                              json_object_get(group, "members"));
         print_settings(group);
         print_pauses(policy);
         print_pins(policy, json_object_get(group, "members"));

@@ -9,6 +9,7 @@
 #include "server/ctl/cli/table.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
+#include "server/ctl/commands/requirements.h"
 
 enum { ID_END_BYTES = 6 };
 
@@ -300,34 +301,50 @@ enum ctl_status group_members_select(struct client *client,
     return CTL_OK;
 }
 
-/* The mark for table_open() that hides a column without values, unless the table is wide. */
-static const char *mark_if_empty(const json_t *members, const char *field)
+/* Adds the cells "label_list" and "standbys". Returns whether the member has either. */
+static bool add_placement(json_t *member)
 {
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *value = json_object_get(json_array_get(members, i), field);
-        if (value != NULL && !json_is_null(value)) {
-            return "";
-        }
+    const json_t *labels = json_object_get(member, "labels");
+    bool is_standby = json_object_get(member, "standby_count") != NULL;
+    json_object_set_new(member, "label_list", requirements_format(labels));
+    if (is_standby) {
+        json_object_set_new(member, "standbys",
+                            json_sprintf("%s/%s", ctl_text(member, "ready_standby_count"),
+                                         ctl_text(member, "standby_count")));
     }
-    return "+";
+    return labels != NULL || is_standby;
 }
 
 static void print_members(const json_t *members)
 {
+    bool has_placement = false;
     for (size_t i = 0; i < json_array_size(members); i++) {
         json_t *member = json_array_get(members, i);
         json_object_set_new(member, "state", json_string(state_of(member)));
         json_object_set_new(member, "shard_count",
                             json_integer((json_int_t)group_members_held(member)));
+        has_placement |= add_placement(member);
     }
-    char head[160];
+
+    /* Even a wide table has these only in a group that uses them. */
+    char placement[32] = "";
+    if (has_placement) {
+        snprintf(placement, sizeof placement, " %sSTANDBYS %sLABELS",
+                 list_mark_if_empty(members, "standbys"),
+                 list_mark_if_empty(members, "label_list"));
+    }
+    char head[192];
     snprintf(head, sizeof head,
-             "~MEMBER ROLE STATE SHARDS LAG +TIME-LAG FAILURES RESTARTS +ADDRESS HOST RACK "
+             "~MEMBER ROLE STATE SHARDS LAG +TIME-LAG FAILURES RESTARTS +ADDRESS HOST RACK%s "
              "%sSILENT %sPATTERN +CLIENT-ID +MEMBER-ID",
-             mark_if_empty(members, "silent_ms"), mark_if_empty(members, "subscribed_regex"));
-    list_print(members, head,
-               "display_name role state shard_count lag %time_lag_ms failure_count restart_count "
-               "address host rack %silent_ms subscribed_regex client_id member_id");
+             placement, list_mark_if_empty(members, "silent_ms"),
+             list_mark_if_empty(members, "subscribed_regex"));
+    char fields[256];
+    snprintf(fields, sizeof fields,
+             "display_name role state shard_count lag %%time_lag_ms failure_count restart_count "
+             "address host rack%s %%silent_ms subscribed_regex client_id member_id",
+             has_placement ? " standbys label_list" : "");
+    list_print(members, head, fields);
 }
 
 enum ctl_status group_members_run(struct ctl *ctl, int argc, char **argv)

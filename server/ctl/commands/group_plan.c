@@ -1,10 +1,12 @@
 /* rosterctl group plan */
 #include <stdlib.h>
 
+#include "server/ctl/cli/list.h"
 #include "server/ctl/cli/table.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
+#include "server/ctl/commands/requirements.h"
 
 static void load_cell(struct ctl_table *table, const json_t *row, const char *key)
 {
@@ -34,7 +36,9 @@ static void print_members(const json_t *members, json_t *names)
 static void print_moves(const json_t *moves, json_t *names)
 {
     struct ctl_table table;
-    table_open(&table, "TOPIC SHARD LOAD ~FROM ~TO");
+    bool has_requirements = list_has_values(moves, "requires");
+    table_open(&table, has_requirements ? "TOPIC SHARD LOAD ~FROM ~TO REQUIRES"
+                                        : "TOPIC SHARD LOAD ~FROM ~TO");
     for (size_t i = 0; i < json_array_size(moves); i++) {
         const json_t *move = json_array_get(moves, i);
         table_cell(&table, ctl_text(move, "topic"));
@@ -42,6 +46,11 @@ static void print_moves(const json_t *moves, json_t *names)
         load_cell(&table, move, "load");
         table_cell(&table, group_members_lookup(names, ctl_text(move, "from_member_id")));
         table_cell(&table, group_members_lookup(names, ctl_text(move, "to_member_id")));
+        if (has_requirements) {
+            json_t *labels = requirements_format(json_object_get(move, "requires"));
+            table_cell(&table, json_is_string(labels) ? json_string_value(labels) : "-");
+            json_decref(labels);
+        }
     }
     terminal_print("\n");
     table_print(&table);

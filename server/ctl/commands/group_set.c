@@ -9,6 +9,7 @@
 #include "server/ctl/cli/interrupt.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
+#include "server/ctl/commands/requirements.h"
 
 static const char *parse_count(const char *text, json_t **value)
 {
@@ -65,6 +66,9 @@ const struct group_set_option group_set_options[] = {
     {KEY(heartbeat_interval), "heartbeat-interval", "heartbeat_interval_ms", parse_duration},
     {KEY(health_threshold), "health-threshold", "health_threshold_ms", parse_duration},
     {KEY(disabled_findings), "disabled-findings", "disabled_findings", parse_codes},
+    {KEY(standbys), "standbys", "standbys", parse_count},
+    {KEY(standby_refresh), "standby-refresh", "standby_refresh_ms", parse_duration},
+    {KEY(ignore_requirements), "ignore-requirements", "ignore_requirements", parse_switch},
     {0},
 };
 
@@ -210,6 +214,9 @@ enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
     const char *group = argv[0];
     json_t *settings = json_object();
     enum ctl_status status = read_options(ctl, settings);
+    if (status == CTL_OK) {
+        status = requirements_guard_settings(ctl, group, settings);
+    }
     if (status == CTL_OK) {
         status = send_changes(ctl, group, settings);
     }

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -56,18 +57,63 @@ static json_t *parse_stream_shard(struct span line)
     return json_pack("{so so}", "name", name, "parents", parents);
 }
 
+/* Labels are separated by commas or blanks, neither of which a label can contain. */
+static json_t *parse_labels(struct span text)
+{
+    json_t *labels = json_array();
+    size_t first = 0;
+    for (size_t at = 0; at <= text.len; at++) {
+        if (at < text.len && text.data[at] != ',' && !isspace(text.data[at])) {
+            continue;
+        }
+        if (at > first) {
+            json_array_append_new(labels, to_json(span_of(text.data + first, at - first)));
+        }
+        first = at + 1;
+    }
+    return labels;
+}
+
+/* Cuts the requirements off the end of [line]. Returns them as a new array, or NULL if it has none.
+ * They need their keyword, or the invalid name "Acme Inc" would be a shard with a requirement. */
+static json_t *take_requirements(struct span *line)
+{
+    static const char keyword[] = "requires=";
+    constexpr size_t KEYWORD_BYTES = sizeof keyword - 1;
+    for (size_t at = 1; at + KEYWORD_BYTES <= line->len; at++) {
+        const uint8_t *word = line->data + at;
+        if (isspace(word[-1]) && strncasecmp((const char *)word, keyword, KEYWORD_BYTES) == 0) {
+            struct span labels = span_of(word + KEYWORD_BYTES, line->len - at - KEYWORD_BYTES);
+            *line = endpoint_trim(span_of(line->data, at));
+            return parse_labels(labels);
+        }
+    }
+    return NULL;
+}
+
+static json_t *parse_line(struct span line, enum list_format format)
+{
+    json_t *labels = take_requirements(&line);
+    if (format == LIST_OF_STREAM_SHARDS) {
+        json_t *shard = parse_stream_shard(line);
+        if (labels != NULL) {
+            json_object_set_new(shard, "requires", labels);
+        }
+        return shard;
+    }
+    if (labels == NULL) {
+        return to_json(line);
+    }
+    return json_pack("{so so}", "name", to_json(line), "requires", labels);
+}
+
 static json_t *parse_lines(struct span text, enum list_format format)
 {
     json_t *items = json_array();
     while (text.len > 0) {
         struct span line = endpoint_trim(text_file_next_line(&text));
-        if (line.len == 0) {
-            continue;
-        }
-        if (format == LIST_OF_NAMES) {
-            json_array_append_new(items, to_json(line));
-        } else {
-            json_array_append_new(items, parse_stream_shard(line));
+        if (line.len > 0) {
+            json_array_append_new(items, parse_line(line, format));
         }
     }
     return items;

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-/* Each line has one shard, and empty lines are skipped. */
+/* Each line has one shard, and empty lines are skipped. It may end with requires=LABEL,... */
 enum list_format {
     LIST_OF_NAMES,         /* NAME */
     LIST_OF_STREAM_SHARDS, /* NAME [PARENT [PARENT]], with spaces or tabs between the words */

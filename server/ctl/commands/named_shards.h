@@ -25,7 +25,13 @@ enum ctl_status named_shards_send(struct ctl *ctl,
                                   int64_t weight,
                                   int64_t *count);
 
-/* The same for deletions. With [is_forced], the leader also deletes listed stream shards. */
+/* Gives each shard of the object [labels_by_name] its labels, and creates it if necessary. */
+enum ctl_status named_shards_send_requirements(struct ctl *ctl,
+                                               const char *topic,
+                                               json_t *labels_by_name);
+
+/* As named_shards_send(), for deletions. With [is_forced], the leader also deletes listed stream
+ * shards. */
 enum ctl_status named_shards_send_deletions(struct ctl *ctl,
                                             const char *topic,
                                             const json_t *names,

@@ -10,6 +10,7 @@
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/shard_owners.h"
+#include "server/ctl/commands/shard_placement.h"
 
 enum { RECENT_MOVES = 10 };
 
@@ -103,12 +104,18 @@ static void add_moves(json_t *shard, const json_t *rebalances, json_t *names)
     json_object_set_new(shard, "may_lack_moves", json_boolean(has_gaps));
 }
 
-static void print(const json_t *shard)
+/* [object] if it has this member, and otherwise NULL. */
+static const json_t *if_present(const json_t *object, const char *member)
 {
+    return json_object_get(object, member) != NULL ? object : NULL;
+}
+
+static void print(const json_t *shard, json_t *names)
+{
+    json_t *placement = shard_placement_format(shard, names);
     const json_t *owner = json_object_get(shard, "owner");
     const json_t *stall = json_object_get(shard, "stalled");
     const json_t *cron = json_object_get(shard, "cron");
-    bool has_cursor = json_object_get(shard, "cursor") != NULL;
     json_t *start = NULL;
     json_t *saved = NULL;
     if (json_object_get(shard, "start_timestamp_ms") != NULL) {
@@ -121,17 +128,31 @@ static void print(const json_t *shard)
         const json_t *object; /* NULL: the row is omitted */
         const char *member;
     } fields[] = {
-        {"Status", shard, "status"},         {"Owner", owner, "display_name"},
-        {"Address", owner, "address"},       {"Owner epoch", owner, "owner_epoch"},
-        {"Offset", shard, "committed"},      {"Cursor", has_cursor ? shard : NULL, "cursor"},
-        {"Start time", start, "time"},       {"Text", shard, "text"},
-        {"Timestamp", saved, "time"},        {"Commit age", shard, "%commit_age_ms"},
-        {"End offset", shard, "end"},        {"Lag", shard, "lag"},
-        {"Time lag", shard, "%time_lag_ms"}, {"Stalled for", stall, "%silent_ms"},
-        {"Stalled at", stall, "location"},   {"Failures", shard, "failure_count"},
-        {"Last error", shard, "last_error"}, {"Strikes", shard, "strike_count"},
-        {"Schedule", cron, "schedule"},      {"Job status", cron, "status"},
-        {"Last run", cron, "last_run_at"},   {"Result", cron, "result"},
+        {"Status", shard, "status"},
+        {"Owner", owner, "display_name"},
+        {"Address", owner, "address"},
+        {"Owner epoch", owner, "owner_epoch"},
+        {"Requires", if_present(placement, "requires"), "requires"},
+        {"Missing labels", if_present(placement, "missing_labels"), "missing_labels"},
+        {"Standbys", if_present(placement, "standbys"), "standbys"},
+        {"Offset", shard, "committed"},
+        {"Cursor", if_present(shard, "cursor"), "cursor"},
+        {"Start time", start, "time"},
+        {"Text", shard, "text"},
+        {"Timestamp", saved, "time"},
+        {"Commit age", shard, "%commit_age_ms"},
+        {"End offset", shard, "end"},
+        {"Lag", shard, "lag"},
+        {"Time lag", shard, "%time_lag_ms"},
+        {"Stalled for", stall, "%silent_ms"},
+        {"Stalled at", stall, "location"},
+        {"Failures", shard, "failure_count"},
+        {"Last error", shard, "last_error"},
+        {"Strikes", shard, "strike_count"},
+        {"Schedule", cron, "schedule"},
+        {"Job status", cron, "status"},
+        {"Last run", cron, "last_run_at"},
+        {"Result", cron, "result"},
         {"Next run", cron, "next_run_at"},
     };
     struct ctl_table table;
@@ -144,6 +165,7 @@ static void print(const json_t *shard)
     }
     table_print(&table);
     table_close(&table);
+    json_decref(placement);
     json_decref(start);
     json_decref(saved);
 }
@@ -198,7 +220,7 @@ enum ctl_status shard_describe_run(struct ctl *ctl, int argc, char **argv)
         if (ctl->is_json) {
             ctl_print_json(shard);
         } else {
-            print(shard);
+            print(shard, names);
             /* The rebalances may know of owners from before the record. */
             bool has_owners = json_array_size(json_object_get(owners, "owners")) > 0;
             if (!has_owners || !ctl_is_true(owners, "recording")) {

@@ -8,6 +8,7 @@
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/named_shards.h"
+#include "server/ctl/commands/requirements.h"
 #include "server/ctl/commands/seek_plan.h"
 #include "server/ctl/ctl.h"
 
@@ -138,8 +139,30 @@ enum ctl_status shard_split_run(struct ctl *ctl, int argc, char **argv)
     return change_shards(ctl, "split", "split", END_OPTIONAL, argc, argv);
 }
 
+/* [argv] is as for change_shards(). */
+static enum ctl_status guard_merge(struct ctl *ctl, char **argv)
+{
+    json_t *body = read_shards(2, argv + 1, END_OPTIONAL);
+    if (body == NULL) {
+        return CTL_USAGE;
+    }
+    const json_t *parents = json_object_get(body, "shards");
+    enum ctl_status status =
+        requirements_guard_merge(ctl, argv[0], ctl_text(json_array_get(parents, 0), "name"),
+                                 ctl_text(json_array_get(parents, 1), "name"));
+    json_decref(body);
+    return status;
+}
+
 enum ctl_status shard_merge_run(struct ctl *ctl, int argc, char **argv)
 {
+    /* Only named shards have requirements, and their child needs a name. */
+    if (ctl->shard_lineage.children != NULL) {
+        enum ctl_status status = guard_merge(ctl, argv);
+        if (status != CTL_OK) {
+            return status;
+        }
+    }
     return change_shards(ctl, "merge", "merged", END_OPTIONAL, argc, argv);
 }
 

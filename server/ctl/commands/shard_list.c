@@ -10,6 +10,7 @@
 #include "server/ctl/cli/table.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
+#include "server/ctl/commands/requirements.h"
 #include "server/ctl/ctl.h"
 
 /* What the table needs of a shard, in a fraction of the memory of its JSON. */
@@ -20,12 +21,13 @@ struct row {
     json_int_t weight;
     json_int_t end, retention_left_ms; /* -1: none */
     json_t *parents, *children;        /* NULL: none */
+    json_t *required;                  /* a string; NULL: it requires nothing */
 };
 
 struct listing {
     json_t *topic;   /* the first page */
     struct buf rows; /* of struct row, by partition */
-    bool is_named, has_deadlines;
+    bool is_named, has_deadlines, has_requirements;
 };
 
 static const struct row *row_at(const struct listing *listing, size_t partition)
@@ -76,6 +78,10 @@ static void take_page(void *ctx, json_t *page)
         if (json_object_get(shard, "name") != NULL) {
             row.name = memory_strdup(ctl_text(shard, "name"));
         }
+        if (json_object_get(shard, "requires") != NULL) {
+            row.required = requirements_format(json_object_get(shard, "requires"));
+            listing->has_requirements = true;
+        }
         set_state(&row, shard);
         buf_append(&listing->rows, &row, sizeof row);
         listing->is_named |= json_object_get(shard, "phase") != NULL;
@@ -93,6 +99,7 @@ static void listing_close(struct listing *listing)
         free(row->name);
         json_decref(row->parents);
         json_decref(row->children);
+        json_decref(row->required);
     }
     buf_close(&listing->rows);
     json_decref(listing->topic);
@@ -142,6 +149,9 @@ static void add_row(struct ctl_table *table, const struct listing *listing, size
     list_number_cell(table, row->end);
     relatives_cell(table, listing, row->parents);
     relatives_cell(table, listing, row->children);
+    if (listing->has_requirements) {
+        table_cell(table, row->required != NULL ? json_string_value(row->required) : "-");
+    }
 }
 
 static void print(const struct listing *listing)
@@ -150,11 +160,13 @@ static void print(const struct listing *listing)
     struct ctl_table table;
     terminal_print("TOPIC %s  PARTITIONS %s  ID %s\n\n", ctl_text(topic, "topic"),
                    ctl_text(topic, "partition_count"), ctl_text(topic, "id"));
-    if (listing->has_deadlines) {
-        table_open(&table,
-                   "SHARD WEIGHT PARTITION STATE DELETED-IN LOG-END-OFFSET ,PARENTS ,CHILDREN");
-    } else if (listing->is_named) {
-        table_open(&table, "SHARD WEIGHT PARTITION STATE LOG-END-OFFSET ,PARENTS ,CHILDREN");
+    if (listing->is_named) {
+        char head[128];
+        snprintf(head, sizeof head,
+                 "SHARD WEIGHT PARTITION STATE%s LOG-END-OFFSET ,PARENTS ,CHILDREN%s",
+                 listing->has_deadlines ? " DELETED-IN" : "",
+                 listing->has_requirements ? " REQUIRES" : "");
+        table_open(&table, head);
     } else {
         table_open(&table, "PARTITION STATE LOG-END-OFFSET PARENTS CHILDREN");
     }

@@ -6,10 +6,12 @@
 
 #include "rpc/base/ensure.h"
 #include "server/ctl/cli/interrupt.h"
+#include "server/ctl/cli/list.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/list_command.h"
+#include "server/ctl/commands/requirements.h"
 
 enum {
     ATTEMPTS_MAX = 5,
@@ -19,6 +21,7 @@ enum {
 };
 
 struct shard_sync {
+    struct ctl *ctl;
     struct client *client;
     const char *topic;
     char **command;
@@ -38,6 +41,57 @@ static enum ctl_status read_version(const struct shard_sync *sync, json_int_t *v
     return status;
 }
 
+/* Returns a new object with the requirements in [items] that differ from the [current] ones. */
+static json_t *find_changes(const json_t *items, const json_t *current)
+{
+    json_t *changes = json_object();
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        const json_t *item = json_array_get(items, i);
+        json_t *labels = json_object_get(item, "requires");
+        const json_t *old = json_object_get(current, ctl_text(item, "name"));
+        if (labels != NULL && old != NULL && !requirements_are_same(labels, old)) {
+            json_object_set(changes, ctl_text(item, "name"), labels);
+        }
+    }
+    return changes;
+}
+
+/* A request has room for fewer shards if they have requirements, so it omits those that stay. */
+static void omit_unchanged(json_t *items, const json_t *current, const json_t *changes)
+{
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        json_t *item = json_array_get(items, i);
+        const char *name = ctl_text(item, "name");
+        bool stays =
+            json_object_get(current, name) != NULL && json_object_get(changes, name) == NULL;
+        if (!json_is_object(item) || !stays) {
+            continue;
+        }
+        json_object_del(item, "requires");
+        if (json_object_size(item) == 1) {
+            json_array_set(items, i, json_object_get(item, "name"));
+        }
+    }
+}
+
+/* The version covers what this reads, so a concurrent change is a conflict. */
+static enum ctl_status review_requirements(const struct shard_sync *sync, json_t *items)
+{
+    if (!list_has_values(items, "requires")) {
+        return CTL_OK;
+    }
+    json_t *current = json_object();
+    enum ctl_status status = requirements_fetch(sync->client, sync->topic, current);
+    json_t *changes = find_changes(items, current);
+    if (status == CTL_OK) {
+        status = requirements_guard(sync->ctl, sync->topic, changes);
+    }
+    omit_unchanged(items, current, changes);
+    json_decref(changes);
+    json_decref(current);
+    return status;
+}
+
 /* After a conflict, the result is CTL_OK without a [*response]. */
 static enum ctl_status try_sync(const struct shard_sync *sync, json_t **response)
 {
@@ -51,6 +105,11 @@ static enum ctl_status try_sync(const struct shard_sync *sync, json_t **response
     json_t *items = list_command_run(sync->command, sync->format);
     if (items == NULL) {
         return CTL_USAGE;
+    }
+    status = review_requirements(sync, items);
+    if (status != CTL_OK) {
+        json_decref(items);
+        return status;
     }
 
     const char *field = sync->format == LIST_OF_NAMES ? "names" : "stream_shards";
@@ -105,6 +164,10 @@ static void print(const struct ctl *ctl, const char *topic, const json_t *respon
     if (count_of(response, "deferred") > 0) {
         terminal_print(", %zu still being deleted", count_of(response, "deferred"));
     }
+    if (ctl_integer(response, "requires_changed_count") > 0) {
+        terminal_print(", %s with changed requirements",
+                       ctl_text(response, "requires_changed_count"));
+    }
     terminal_print("\n");
 }
 
@@ -123,7 +186,7 @@ static void report_invalid(const json_t *names)
 static enum ctl_status run(struct ctl *ctl, char **argv, enum list_format format)
 {
     const struct shard_sync sync = {
-        .client = ctl->client, .topic = argv[0], .command = argv + 1, .format = format};
+        .ctl = ctl, .client = ctl->client, .topic = argv[0], .command = argv + 1, .format = format};
     if (!time_limit_is_set()) {
         client_set_timeout(ctl->client, CLIENT_TIMEOUT_MS + SYNC_MS);
     }

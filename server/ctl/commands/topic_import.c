@@ -15,11 +15,13 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/shell.h"
 #include "server/core/limits.h"
+#include "server/core/state/topic/label_list.h"
 #include "server/core/state/topic/parent_key.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/ctl/cli/input.h"
 #include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/json_shape.h"
+#include "server/ctl/cli/list.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/named_shards.h"
@@ -171,6 +173,39 @@ static void set_weights(struct import *import)
         }
         first = p + 1;
     }
+}
+
+static bool are_labels_valid(const json_t *labels)
+{
+    for (size_t i = 0; i < json_array_size(labels); i++) {
+        if (!label_is_legal(span_from_cstr(json_string_value(json_array_get(labels, i))))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A child has inherited the requirements of its parents, but may have had others since. */
+static void set_requirements(struct import *import)
+{
+    if (!list_has_values(import->shards, "requires")) {
+        return;
+    }
+    json_t *labels_by_name = json_object();
+    for (size_t p = 0; p < json_array_size(import->shards); p++) {
+        json_t *labels = field(import, p, "requires");
+        require(import, are_labels_valid(labels), p, "requires an invalid label");
+        if (json_array_size(field(import, p, "parents")) > 0) {
+            json_t *name = name_of(import, p);
+            json_object_set_new(labels_by_name, json_string_value(name),
+                                json_is_array(labels) ? json_incref(labels) : json_array());
+            json_decref(name);
+        }
+    }
+    if (import->sends && import->status == CTL_OK) {
+        import->status = named_shards_send_requirements(import->ctl, import->topic, labels_by_name);
+    }
+    json_decref(labels_by_name);
 }
 
 static void mark_unlisted(struct import *import)
@@ -413,8 +448,9 @@ static void add_named(struct import *import)
             }
         }
         bool is_stream = json_is_true(field(import, p, "stream")) && !is_unused(import, p);
-        json_array_append_new(batch, json_pack("{so so sb}", "name", name_of(import, p), "parents",
-                                               names, "stream", is_stream));
+        json_array_append_new(
+            batch, json_pack("{so so sb sO*}", "name", name_of(import, p), "parents", names,
+                             "stream", is_stream, "requires", field(import, p, "requires")));
     }
     create_named(import, batch, json_array_size(import->shards));
 }
@@ -538,6 +574,7 @@ static void walk(struct import *import)
     send_selected(import, needs_end, report_ends);
     if (import->is_named) {
         send_selected(import, lacks_end, hold);
+        set_requirements(import);
         set_weights(import);
         mark_unlisted(import); /* after the weights, since setting one resumes its shard */
         /* This comes last, because the steps above need these shards. */
@@ -578,6 +615,7 @@ static const struct json_shape_field shard_fields[] = {
     {"phase", JSON_SHAPE_STRING},
     {"end", JSON_SHAPE_INTEGER},
     {"weight", JSON_SHAPE_INTEGER},
+    {"requires", JSON_SHAPE_STRINGS},
     {"parents", JSON_SHAPE_INTEGERS},
     {"parent_names", JSON_SHAPE_ARRAY},
     {"parent_keys", JSON_SHAPE_ARRAY},

@@ -9,6 +9,7 @@
 #include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/group_set.h"
 #include "server/ctl/commands/named_shards.h"
+#include "server/ctl/commands/requirements.h"
 #include "server/ctl/manifest/acl_changes.h"
 #include "server/ctl/manifest/manifest.h"
 
@@ -268,7 +269,9 @@ static void apply_values(struct run *run, struct entry entry)
 static void check_group(struct run *run, struct entry entry)
 {
     json_t *changed = changed_values(run, entry);
-    if (json_object_size(changed) > 0) {
+    run->status = requirements_guard_settings(run->ctl, entry.name, changed);
+    locate_failure(run, entry);
+    if (run->status == CTL_OK && json_object_size(changed) > 0) {
         struct parallel_request request = request_of_values(entry, changed);
         json_object_set_new(request.body, "dry_run", json_true());
         request.ignored_code = run->ctl->apply.is_dry_run ? "GROUP_AUTHORIZATION_FAILED" : NULL;
@@ -342,6 +345,61 @@ static void check_topic(struct run *run, struct entry entry)
     locate_failure(run, entry);
 }
 
+/* Returns a new object with the labels to send, by the names of their shards. */
+static json_t *changed_requirements(struct entry entry)
+{
+    const char *name;
+    json_t *labels;
+    json_t *changed = json_object();
+    json_object_foreach(json_object_get(entry.declared, "requires"), name, labels)
+    {
+        const json_t *old = json_object_get(json_object_get(entry.current, "requires"), name);
+        /* apply_shards() warns of these. */
+        bool is_skipped =
+            json_is_string(json_object_get(json_object_get(entry.current, "shards"), name));
+        if (!is_skipped && !requirements_are_same(labels, old)) {
+            json_object_set(changed, name, labels);
+        }
+    }
+    return changed;
+}
+
+static void check_requirements(struct run *run, struct entry entry)
+{
+    if (entry.current == NULL) {
+        return; /* none of its shards is running */
+    }
+    json_t *changed = changed_requirements(entry);
+    run->status = requirements_guard(run->ctl, entry.name, changed);
+    locate_failure(run, entry);
+    json_decref(changed);
+}
+
+/* This also creates the shards that are new, so that none of them runs without its requirements. */
+static void apply_requirements(struct run *run, struct entry entry)
+{
+    json_t *changed = changed_requirements(entry);
+    if (json_object_size(changed) > 0) {
+        flush(run); /* so that the changes are reported in the order of the file */
+    }
+    if (may_send(run)) {
+        run->status = named_shards_send_requirements(run->ctl, entry.name, changed);
+        locate_failure(run, entry);
+    }
+
+    const char *name;
+    json_t *labels;
+    json_object_foreach(changed, name, labels)
+    {
+        json_t *old = json_object_get(json_object_get(entry.current, "requires"), name);
+        json_t *field = json_sprintf("requires.%s", name);
+        report(run, entry, json_string_value(field), old,
+               json_array_size(labels) > 0 ? labels : NULL);
+        json_decref(field);
+    }
+    json_decref(changed);
+}
+
 /* Creates or reweights the shards [names], which all have the same declared weight. */
 static void apply_batch(struct run *run, struct entry entry, json_t *names)
 {
@@ -410,6 +468,7 @@ static void apply_topic(struct run *run, struct entry entry)
     json_t *from = json_object_get(entry.current, "partitions");
     json_t *to = json_object_get(entry.declared, "partitions");
     if (to == NULL) {
+        apply_requirements(run, entry);
         apply_shards(run, entry, json_object_get(entry.declared, "shards"));
     } else if (from == NULL) {
         struct parallel_request request = {.method = "POST", .path = memory_strdup("/v1/topics")};
@@ -526,6 +585,7 @@ static void apply_all(struct run *run)
 {
     /* The checks come first, so that a mistake that they find changes nothing. */
     visit_all(run, "topic", run->file.topics, run->cluster.topics, check_topic);
+    visit_all(run, "topic", run->file.topics, run->cluster.topics, check_requirements);
     visit_all(run, "group", run->file.groups, run->cluster.groups, check_group);
 
     /* Settings precede the shards that they limit. */

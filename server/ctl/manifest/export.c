@@ -129,6 +129,10 @@ static void add_topic(json_t *topics, const char *name, json_t *entry)
             json_t *weights = manifest_get_or_add(topic, "weights", json_object());
             json_object_set(weights, shard, weight);
         }
+        json_t *labels = json_object_get(json_object_get(entry, "requires"), shard);
+        if (json_is_integer(weight) && labels != NULL) {
+            json_object_set(manifest_get_or_add(topic, "requires", json_object()), shard, labels);
+        }
     }
     json_object_set_new(topics, name, topic);
 }

@@ -209,7 +209,13 @@ static void add_shards(void *topic, json_t *page)
     }
     json_t *shards = manifest_get_or_add(topic, "shards", json_object());
     for (size_t i = 0; i < json_array_size(list); i++) {
-        add_shard(shards, json_array_get(list, i));
+        const json_t *shard = json_array_get(list, i);
+        add_shard(shards, shard);
+        json_t *labels = json_object_get(shard, "requires");
+        if (labels != NULL) {
+            json_t *labels_by_name = manifest_get_or_add(topic, "requires", json_object());
+            json_object_set(labels_by_name, ctl_text(shard, "name"), labels);
+        }
     }
 }
 

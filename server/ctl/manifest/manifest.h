@@ -10,7 +10,8 @@
 struct manifest {
     /* name: {"partitions": N}, {"shards": {name: weight}}, or {} for a topic of Kafka. The weight
      * is -1 if a file has none. For a shard that must not be created, it is the reason: "sealed",
-     * "retired", "deleting", "a deleted parent" or "a stream shard". */
+     * "retired", "deleting", "a deleted parent" or "a stream shard". Named shards may also
+     * have "requires": {name: [label]}. */
     json_t *topics;
     /* name: {"values": the settings as in the admin API} */
     json_t *groups;

@@ -3,6 +3,7 @@
 #include "rpc/base/buf.h"
 #include "server/config/grant.h"
 #include "server/core/limits.h"
+#include "server/core/state/topic/label_list.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/state/topic/topic.h"
 #include "server/ctl/commands/group_set.h"
@@ -54,12 +55,43 @@ static json_t *read_shards(struct document *doc,
     return shards;
 }
 
+static json_t *read_labels(struct document *doc, const yaml_node_t *node)
+{
+    json_t *labels = json_array();
+    for (int i = 0; i < document_sequence(doc, node); i++) {
+        const yaml_node_t *item = document_item(doc, node, i);
+        const char *label = document_text(doc, item);
+        if (!label_is_legal(span_from_cstr(label))) {
+            document_fail(doc, item, "a label must be " LABEL_FORM);
+        }
+        json_array_append_new(labels, json_string(label));
+    }
+    return labels;
+}
+
+static json_t *read_requirements(struct document *doc,
+                                 const yaml_node_t *node,
+                                 const json_t *shards)
+{
+    json_t *labels_by_name = json_object();
+    int count = document_mapping(doc, node, NULL);
+    for (int i = 0; i < count; i++) {
+        const yaml_node_t *key = document_key(doc, node, i);
+        const char *name = document_text(doc, key);
+        if (json_object_get(shards, name) == NULL) {
+            document_fail(doc, key, "'%s' is not in the topic's shards", name);
+        }
+        json_object_set_new(labels_by_name, name, read_labels(doc, document_value(doc, node, i)));
+    }
+    return labels_by_name;
+}
+
 static void read_topic(struct manifest *manifest,
                        struct document *doc,
                        const yaml_node_t *key,
                        const yaml_node_t *node)
 {
-    int count = document_mapping(doc, node, " partitions shards weights");
+    int count = document_mapping(doc, node, " partitions shards weights requires");
     const yaml_node_t *partitions = document_get(doc, node, "partitions");
     const yaml_node_t *shards = document_get(doc, node, "shards");
     json_t *topic = json_pack("{si}", "line", document_line(key));
@@ -74,8 +106,12 @@ static void read_topic(struct manifest *manifest,
         const yaml_node_t *weights = document_get(doc, node, "weights");
         json_t *weights_by_name = read_shards(doc, shards, weights);
         json_object_set_new(topic, "shards", weights_by_name);
+        const yaml_node_t *required = document_get(doc, node, "requires");
+        json_object_set_new(topic, "requires", read_requirements(doc, required, weights_by_name));
     } else {
-        document_fail(doc, key, "a topic needs either partitions, or shards with optional weights");
+        document_fail(
+            doc, key,
+            "a topic needs either partitions, or shards with optional weights and requires");
     }
     json_object_set_new(manifest->topics, name, topic);
 }

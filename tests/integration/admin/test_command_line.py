@@ -54,7 +54,7 @@ class Help(unittest.TestCase):
     def test_every_duration_requires_a_unit(self):
         for topic, command, count in (
             ("", "group list", 1),
-            ("group set", "group set g", 4),
+            ("group set", "group set g", 5),
             ("work", "work", 8),
         ):
             options = re.findall(r"(--\S+) DURATION", rosterctl("help", *topic.split()).stdout)

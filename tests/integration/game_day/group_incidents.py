@@ -74,6 +74,23 @@ def seek_has_too_many_digits(group):
     assert done.returncode != 0 and "--allow-out-of-range" in done.stderr, done
 
 
+def requirement_is_mistyped(group):
+    group.workers(2, busy=4)
+    require = f"rosterctl shard create {group.name} t1 --require gpu"
+    done = group.day.shell(require, check=False)
+    assert done.returncode != 0 and f"group {group.name}:" in done.stderr, done
+    group.day.shell(f"{require} --execute")
+    assert group.diagnose("missing_label", "has gpu")["shards"] == [f"{group.name}/t1"]
+    group.day.shell(f"rosterctl shard create {group.name} t1 --require-nothing")
+
+
+def only_worker_has_no_standby(group):
+    group.workers(1, busy=4)
+    group.ctl("set", "--standbys 1 --health-threshold 6s")  # the finding takes ten of these
+    group.diagnose("no_standby", "no other member")
+    group.ctl("set", "--standbys 0")
+
+
 def token_expires(group):
     group.workers(2, busy=4)
     group.inject("error", "*/t1 *")

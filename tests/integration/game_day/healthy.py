@@ -51,6 +51,17 @@ def rolling_deploy(group):
         group.stop(group.members[0])
 
 
+def one_shard_outweighs_all_others(group):
+    group.workers(3, busy=6)
+    group.day.shell(f"rosterctl shard create {group.name} t0 --weight 1000")
+
+
+def observer_ignores_requirements(group):
+    group.ctl("set", "--ignore-requirements on")
+    group.workers(1, busy=2)
+    group.day.shell(f"rosterctl shard create {group.name} t0 --require gpu")
+
+
 def drained_worker(group):
     group.workers(1, busy=4, reports_lag=True)
     group.worker(name="maintenance")
