@@ -81,6 +81,25 @@ static void print(const struct ctl *ctl, const json_t *plan, const char *group)
     json_decref(names);
 }
 
+/* A drain leaves a member the shards that no other can take, so they are not among the moves.
+ * [without] is its name or id. */
+static void warn_of_kept_shards(const json_t *plan, const char *without)
+{
+    const json_t *members = json_object_get(plan, "members");
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        bool is_drained =
+            ctl_text_is(member, "member_id", without) || ctl_text_is(member, "name", without);
+        size_t count = (size_t)ctl_integer(member, "shard_count_after");
+        if (is_drained && count > 0) {
+            terminal_print(
+                "\nNo other member can take %zu shard%s, which would have no owner if "
+                "this one stopped.\n",
+                count, terminal_plural(count));
+        }
+    }
+}
+
 enum ctl_status group_plan_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *plan = NULL;
@@ -100,6 +119,9 @@ enum ctl_status group_plan_run(struct ctl *ctl, int argc, char **argv)
         ctl_print_json(plan);
     } else if (status == CTL_OK) {
         print(ctl, plan, argv[0]);
+        if (ctl->group_plan.without != NULL) {
+            warn_of_kept_shards(plan, ctl_text(body, "without"));
+        }
     }
 
     free(path);

@@ -271,7 +271,8 @@ class Views(Case):
         self.ctl("shard", "create", "t", "a", "--require", "gpu")
         workers = [self.worker("one", labels=["gpu"]), self.worker("plain")]
         self.settle(workers, [1, 0])
-        self.assertIn("MOVES 0", self.ctl("group", "plan", "g", "--without", "one").stdout)
+        plan = self.ctl("group", "plan", "g", "--without", "one").stdout
+        self.assertRegex(plan, "(?s)MOVES 0.*1 shard, which would have no owner")
         self.settle([*workers, self.worker("two", labels=["gpu"])], [1, 0, 0])
         moves = rows(self.ctl("group", "plan", "g", "--without", "one").stdout)
         self.assertEqual(moves[-1][-3:], ["one", "two", "gpu"])

@@ -37,7 +37,8 @@ class Requirements(Case):
     def test_the_missing_label_is_named(self):
         self.configure(max_shards=1)
         self.create("a", "--require", "gpu,ssd")
-        self.workers = [self.worker("one", labels=["ssd"]), self.worker("two")]
+        self.create("b")
+        self.workers = [self.worker("one", labels=["ssd"]), self.worker("two"), self.worker("idle")]
         found = self.expect("missing_label")
         self.assertRegex(found["message"], "no available member has gpu$")
         self.assertEqual((found["shards"], self.unowned()), (["t/a"], {"missing_label": 1}))
@@ -50,7 +51,7 @@ class Requirements(Case):
             "the combination is not named",
         )
         self.workers.append(self.worker("four", labels=["gpu", "ssd"]))
-        self.expect()
+        self.expect("idle_members")
 
     def test_only_a_drained_member_with_the_label_is_advised(self):
         self.create("b")
