@@ -37,7 +37,7 @@ from ._hold import Hold, Holder
 from ._router import Router, shard_for
 from ._shard import AsyncShard, BaseShard, Position, Shard
 from ._status import Metric, Status
-from ._topics import StreamShard, SyncResult
+from ._topics import NamedShard, StreamShard, SyncResult
 from ._warmup import IncomingShard
 from ._worker import Worker
 
@@ -56,6 +56,7 @@ __all__ = [
     "IncomingShard",
     "Position",
     "Client",
+    "NamedShard",
     "StreamShard",
     "SyncResult",
     "Owner",

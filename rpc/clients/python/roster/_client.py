@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 from ._credentials import Credentials, File
 from ._router import Router
-from ._topics import ShardList, SyncResult, Topic, name_list
+from ._topics import ShardList, SyncResult, Topic, encode_requires, name_list
 from ._transport import TIMEOUT_S, Json, Transport
 
 DEFAULT_PORT = 9095
@@ -84,14 +84,17 @@ class Client:
         scheme = "https" if credentials.imply_tls() else "http"
         self._transport = Transport([node_url(node, scheme) for node in nodes], credentials)
 
-    def create_shards(self, topic: str, names: Iterable[str]) -> None:
+    def create_shards(
+        self, topic: str, names: Iterable[str], *, requires: Iterable[str] | None = None
+    ) -> None:
         """Creates the shards that do not exist yet.
 
         Args:
             topic: Their topic, which is created if needed.
             names: Each has 1 to 249 characters from `a-z A-Z 0-9 ._:@+=~-`.
+            requires: The labels that a worker needs for these shards, also for existing ones.
         """
-        Topic(self._transport, topic).change("create", name_list(names))
+        Topic(self._transport, topic).change("create", name_list(names), encode_requires(requires))
 
     def delete_shards(
         self, topic: str, names: Iterable[str], *, timeout: float | None = None
@@ -109,7 +112,7 @@ class Client:
         began = time.monotonic()
         names = name_list(names)
         shards = Topic(self._transport, topic)
-        shards.change("delete", names)
+        shards.change("delete", names, {})
         if timeout is not None:
             for name in names:
                 shards.await_deletion(name, began + timeout)
@@ -131,6 +134,8 @@ class Client:
 
         Any number of processes may do this at the same time: a stale list never unlists a newer
         shard. To repeat the call at an interval, use the option `sync_shards` of `Worker`.
+
+        To set the labels that a shard requires, list a `NamedShard` instead of its name.
 
         For a stream such as Kinesis, list a `StreamShard` for each of its shards, in any order.
         One that leaves the list is read until every group has finished it.

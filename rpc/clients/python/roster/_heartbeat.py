@@ -63,6 +63,7 @@ def build(member: Member, sent_at: float, wait_s: float, deferred: set[str]) -> 
         "load": {shard.id: shard.load for shard in shards if shard.load is not None},
         "failures": failures(member),
         **member.health.report(),
+        **member.standby.report(),
     }
     if member.drain_end:
         body["draining"] = True

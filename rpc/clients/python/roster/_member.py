@@ -30,6 +30,7 @@ from ._owned_shard import OwnedShard
 from ._priority import Priority
 from ._runtime import log, now, spawn
 from ._shard import DEFAULT_TEXT_MAX_BYTES
+from ._standby import Standby
 from ._status import ONLY_FAILED, Counters
 from ._transport import MAX_WAIT_S, RETRY_S, TIMEOUT_S, Json, Purpose, Response, Transport
 from ._warmup import Warmup
@@ -126,6 +127,7 @@ class Member:
         self.drain_s = 0.0
         self.drain_end = 0.0  # 0 unless it is draining
         self.warmup = Warmup(self)
+        self.standby = Standby(self)
         self.health = Health(self)
 
     def turn(self) -> contextlib.AbstractContextManager[object]:
@@ -226,7 +228,7 @@ class Member:
             self.leave_group()
         with self.lock:
             self.note_ownership()
-            self.changed.wait_for(lambda: not self.warmup.incoming)
+        self.warmup.close()
 
     def leave_group(self) -> None:
         """The watchdog deletes the member, as it does after a crash."""
@@ -293,7 +295,7 @@ class Member:
                 self.join_cancelled.set_result(None)
             for shard in self.shards.values():
                 shard.revoke()
-            self.warmup.update(announced={}, assigned=())
+            self.warmup.update(announced={}, assigned={}, listed=())
             self.wakeup()
 
     # ---- Heartbeats ----
@@ -417,10 +419,11 @@ class Member:
         self.acknowledge_offsets(body.get("rejected", {}))
         revoked = self.revoke_shards()
 
+        self.standby.receive(body)
         assigned = []
         if not self.is_leaving:
             assigned = self.add_shards()
-            self.warmup.update(body.get("prepare", {}), self.assignment)
+            self.warmup.update(body.get("prepare", {}), self.assignment, self.standby.listed)
 
         self.update_watchdog()
         self.events.revoked(revoked)
@@ -428,6 +431,7 @@ class Member:
         self.warn_of_threads()
         if not self.is_leaving:
             self.start_batch(body.get("prepare", {}))
+            self.standby.start_loads(body.get("standby_positions", {}))
         self.wake_flushes()
 
     def note_ownership(self) -> None:
@@ -570,8 +574,8 @@ class Member:
             if now() >= until:
                 self.is_urgent = True
                 break
-        for shard_id in self.warmup.unstarted(announced):
-            self.warmup.start(shard_id, announced[shard_id])
+        for shard_id in self.warmup.unstarted():
+            self.warmup.start(shard_id, announced[shard_id], is_awaited=True)
             if now() >= until:
                 self.is_urgent = True
                 break

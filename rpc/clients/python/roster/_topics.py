@@ -18,6 +18,16 @@ SYNC_BACKOFF_S = 0.05  # It doubles with each conflict.
 
 
 @dataclasses.dataclass(frozen=True)
+class NamedShard:
+    """A name with its requirements, for `Client.sync_shards`."""
+
+    name: str
+    """The shard's name in the topic."""
+    requires: Sequence[str] | None = None
+    """The labels that its worker must have. None keeps the present ones, and `[]` clears them."""
+
+
+@dataclasses.dataclass(frozen=True)
 class StreamShard:
     """A shard as a stream such as Kinesis lists it, for `Client.sync_shards`."""
 
@@ -25,9 +35,11 @@ class StreamShard:
     """The shard's name in the topic. The stream must never use it for another shard."""
     parents: Sequence[str | None] = ()
     """The names of at most two shards that must be finished first. None and "" are left out."""
+    requires: Sequence[str] | None = None
+    """Like `NamedShard.requires`."""
 
 
-ShardList = Iterable[str] | Iterable[StreamShard]
+ShardList = Iterable[str | NamedShard] | Iterable[StreamShard]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -75,11 +87,11 @@ class Topic:
                 return names
             page = self.read_page(f"?after={quote(page['next'], '')}")
 
-    def change(self, action: str, names: list[str]) -> None:
-        """`action` is "create" or "delete"."""
+    def change(self, action: str, names: list[str], fields: Json) -> None:
+        """`action` is "create" or "delete". Each request also has `fields`."""
         for first in range(0, len(names), NAMES_PER_REQUEST):
-            batch = names[first : first + NAMES_PER_REQUEST]
-            self.transport.call("POST", self.path, {action: batch}, required=("created_count",))
+            body = {action: names[first : first + NAMES_PER_REQUEST], **fields}
+            self.transport.call("POST", self.path, body, required=("created_count",))
 
     def await_deletion(self, name: str, deadline: float) -> None:
         """`deadline` is a value of time.monotonic()."""
@@ -121,21 +133,33 @@ def encode_list(shards: ShardList) -> Json:
     """Checks only the types. The cluster judges the list, so that its doctor can report it."""
     # A NULL in a table of tenants is one invalid name, which must not block the others.
     items: list[object] = ["" if item is None else item for item in shards]
-    names = [item for item in items if isinstance(item, str)]
+    names = [item for item in items if isinstance(item, (str, NamedShard))]
     stream = [item for item in items if isinstance(item, StreamShard)]
     is_of_one_kind = len(items) in (len(names), len(stream))
     if isinstance(shards, str) or not is_of_one_kind:
         raise TypeError(f"expected a list of strings or a list of StreamShard, not {shards!r:.80}")
     if stream:
         return {"stream_shards": [encode_stream_shard(shard) for shard in stream]}
+    return {"names": [encode_name(name) for name in names]}
+
+
+def encode_name(item: str | NamedShard) -> str | Json:
+    if isinstance(item, NamedShard):
+        name = encode_name(item.name or "")
+        return name if item.requires is None else {"name": name, **encode_requires(item.requires)}
     # A lone surrogate, as from os.listdir(), would make the whole request invalid JSON.
-    return {"names": [name.encode(errors="replace").decode() for name in names]}
+    return item.encode(errors="replace").decode()
+
+
+def encode_requires(requires: Iterable[str] | None) -> Json:
+    return {} if requires is None else {"requires": name_list(requires)}
 
 
 def encode_stream_shard(shard: StreamShard) -> Json:
     if isinstance(shard.parents, str):
         raise TypeError(f"the parents of {shard.name} must be a list, not a string")
-    return {"name": shard.name, "parents": [parent for parent in shard.parents if parent]}
+    parents = [parent for parent in shard.parents if parent]
+    return {"name": shard.name, "parents": parents, **encode_requires(shard.requires)}
 
 
 def name_list(names: Iterable[str]) -> list[str]:

@@ -1,15 +1,21 @@
-"""Warm-up: runs `prepare` for announced shards, and `discard` for those that are not assigned."""
+"""Runs `prepare` for warm-ups and standbys, and `discard` for copies that the work does not get."""
 
-import threading
-from collections.abc import Collection
+import collections
+import dataclasses
+import enum
+import random
+from collections.abc import Container
 
-from ._runtime import spawn
+from ._runtime import log, now, spawn
 from ._transport import Json
 lazy from ._member import Member
 
+MAX_DISCARD_THREADS = 16
+LOG_INTERVAL_S = 10  # between two errors of a standby's loads
+
 
 class IncomingShard:
-    """A shard that is planned to move here. Another worker still owns it, so only read.
+    """A shard that may move here. Another worker still owns it, so only read.
 
     It is the argument of `prepare` and `discard`. Their tests may create one.
     """
@@ -21,13 +27,13 @@ class IncomingShard:
     name: str
     """The shard's name."""
     offset: int
-    """The committed offset when the move was announced. The work may begin at a later one."""
+    """The committed offset shortly before `prepare`. The work may begin at a later one."""
     text: str
     """The text that was saved with that offset."""
     cursor: str | None
-    """Like `BaseShard.cursor`, when the move was announced."""
+    """Like `BaseShard.cursor`, at that time."""
     start_timestamp: float | None
-    """Like `BaseShard.start_timestamp`, when the move was announced."""
+    """Like `BaseShard.start_timestamp`, at that time."""
     owner_address: str | None
     """The `address` of the current owner, from which state can be copied."""
 
@@ -48,50 +54,110 @@ class IncomingShard:
         self.start_timestamp = None if text else timestamp
         self.owner_address = owner_address
         self._is_pending = True
-        self._is_ready = False  # `prepare` has returned.
-        self._settled = threading.Event()  # Its work has started, or the move is cancelled.
 
     def is_pending(self) -> bool:
-        """Whether the move still waits for `prepare`. If it is false, return soon."""
+        """Whether the result of `prepare` is still wanted. If it is false, return or raise soon."""
         return self._is_pending
 
 
+class Phase(enum.Enum):
+    LOADING = enum.auto()
+    IDLE = enum.auto()
+    DISCARDING = enum.auto()
+
+
+@dataclasses.dataclass
+class Copy:
+    """What the calls of `prepare` have left for one shard. Each replaces that of the one before."""
+
+    shard: IncomingShard  # of the last load
+    phase: Phase = Phase.LOADING
+    changed_at: float = 0  # when the last load began or ended
+    offset: int = 0  # the highest that it may contain
+    failures: int = 0  # consecutive ones
+    is_loaded: bool = False  # Some load has succeeded.
+    is_ready: bool = False  # A load has ended since the move was announced.
+    is_awaited: bool = False  # The work must wait for the end of this load.
+    is_dropped: bool = False
+    is_claimed: bool = False  # The work has begun without waiting for this load.
+    # Copies that were loaded together are not all refreshed together.
+    spread: float = dataclasses.field(default_factory=lambda: random.uniform(0.9, 1))
+
+    def is_usable(self) -> bool:
+        return self.is_loaded and not self.is_dropped
+
+
 class Warmup:
-    """Callers hold the member's lock. A shard's prepare, discard and work never overlap."""
+    """Callers hold the member's lock.
+
+    A shard's prepare and discard never overlap. Nor do they overlap with its work, unless that has
+    cancelled a standby's load.
+    """
 
     def __init__(self, member: Member) -> None:
         self.member = member
-        self.incoming: dict[str, IncomingShard] = {}
+        self.copies: dict[str, Copy] = {}
+        self.announced: Json = {}
+        self.discards: collections.deque[Copy] = collections.deque()
+        self.discard_threads = 0
+        self.quiet_until = 0.0
 
-    def update(self, announced: Json, assigned: Collection[str]) -> None:
-        """Ends the wait for the shards that are no longer announced."""
-        for shard in self.incoming.values():
-            if shard.id not in announced:
-                shard._is_pending = False
-                if shard.id not in assigned:
-                    shard._settled.set()
+    def update(self, announced: Json, assigned: Json, listed: Container[str]) -> None:
+        """Cancels the loads and drops the copies that are no longer wanted."""
+        self.announced = announced
+        for shard_id, copy in self.copies.items():
+            if shard_id not in announced:
+                copy.is_ready = False
+            entry = assigned.get(shard_id, announced.get(shard_id))
+            if copy.is_claimed:
+                continue
+            if entry is None:
+                if shard_id not in listed:
+                    self.drop(copy)
+                elif not copy.is_dropped:
+                    copy.is_awaited = False  # A cancelled move's load goes on as a standby's.
+            elif entry.get("offset", 0) < copy.offset:
+                copy.is_awaited = True  # The group was rewound, so the work must not find it.
+                self.drop(copy)
+            elif shard_id in assigned:
+                copy.shard._is_pending = False
 
-    def unstarted(self, announced: Json) -> list[str]:
-        known = self.member.shards
-        return [each for each in announced if each not in self.incoming and each not in known]
+    def unstarted(self) -> list[str]:
+        return [shard_id for shard_id in self.announced if self.needs_warmup(shard_id)]
+
+    def needs_warmup(self, shard_id: str) -> bool:
+        if shard_id in self.member.shards:
+            return False
+        copy = self.copies.get(shard_id)
+        return copy is None or (copy.phase is Phase.IDLE and not self.is_ready(shard_id))
 
     def ready(self) -> list[str]:
-        shards = self.incoming.values()
-        return [shard.id for shard in shards if shard._is_ready and shard._is_pending]
+        return [shard_id for shard_id in self.announced if self.is_ready(shard_id)]
+
+    def is_ready(self, shard_id: str) -> bool:
+        copy = self.copies.get(shard_id)
+        if copy is None or copy.is_dropped:
+            return False
+        return copy.is_ready or copy.is_loaded
+
+    def is_unclaimed(self, shard_id: str) -> bool:
+        return shard_id in self.copies and not self.copies[shard_id].is_claimed
 
     def claim(self, shard_id: str) -> bool:
         """Passes what was prepared to the work. Returns False if the work must wait."""
-        shard = self.incoming.get(shard_id)
-        if shard is None:
+        if not self.is_unclaimed(shard_id):
             return True
-        is_being_discarded = shard._settled.is_set()
-        if not shard._is_ready or is_being_discarded:
+        copy = self.copies[shard_id]
+        if copy.phase is Phase.IDLE:
+            del self.copies[shard_id]
+        elif copy.phase is Phase.LOADING and not copy.is_awaited:
+            copy.is_claimed = True
+            self.drop(copy)
+        else:
             return False
-        del self.incoming[shard_id]
-        shard._settled.set()
         return True
 
-    def start(self, shard_id: str, entry: Json) -> None:
+    def start(self, shard_id: str, entry: Json, *, is_awaited: bool) -> None:
         time_ms = entry.get("timestamp_ms")
         shard = IncomingShard(
             shard_id,
@@ -100,20 +166,94 @@ class Warmup:
             timestamp=None if time_ms is None else time_ms / 1000,
             owner_address=entry.get("address"),
         )
-        self.incoming[shard.id] = shard
-        spawn(f"prepare-{shard.id}", lambda: self.run(shard))
+        copy = self.copies.get(shard_id) or Copy(shard)
+        spawn(f"prepare-{shard.id}", lambda: self.load(copy, shard, is_awaited))
+        self.copies[shard_id] = copy
+        copy.shard = shard
+        copy.phase = Phase.LOADING
+        copy.changed_at = now()
+        copy.offset = max(copy.offset, shard.offset)
+        copy.is_awaited = is_awaited
 
-    def run(self, shard: IncomingShard) -> None:
+    def load(self, copy: Copy, shard: IncomingShard, is_warmup: bool) -> None:
+        """Runs in a thread of its own."""
+        events = self.member.events
+        has_failed = False
+        try:
+            if events.prepare:
+                events.result_of(events.prepare, shard)
+        except BaseException:
+            has_failed = True
+            if is_warmup or self.may_log(shard):
+                log.exception("the callback %r failed for %s", events.prepare, shard.id)
+        with self.member.turn(), self.member.lock:
+            self.end_load(copy, has_failed)
+
+    def may_log(self, shard: IncomingShard) -> bool:
+        """Thousands of a standby's loads may keep failing for one reason."""
+        if not shard.is_pending() or now() < self.quiet_until:
+            return False
+        self.quiet_until = now() + LOG_INTERVAL_S
+        return True
+
+    def end_load(self, copy: Copy, has_failed: bool) -> None:
+        copy.phase = Phase.IDLE
+        copy.changed_at = now()
+        copy.is_ready = copy.shard.id in self.announced
+        if has_failed or not copy.shard.is_pending():  # A cancelled load may have returned early.
+            copy.failures += 1
+        else:
+            copy.failures = 0
+            copy.is_loaded = True
+            copy.offset = copy.shard.offset
+
+        if copy.is_claimed and has_failed:
+            self.forget(copy)  # There is no late result, and the earlier one is the work's.
+        elif copy.is_dropped:
+            self.drop(copy)
+        self.member.wakeup()
+
+    def drop(self, copy: Copy) -> None:
+        copy.is_dropped = True
+        copy.shard._is_pending = False
+        if copy.phase is not Phase.IDLE:
+            return
+        copy.phase = Phase.DISCARDING
+        self.discards.append(copy)
+        self.member.changed.notify_all()
+        if self.discard_threads < MAX_DISCARD_THREADS:
+            try:
+                spawn("discard", self.discard_all)
+            except RuntimeError:  # The process is at its limit of threads. See close().
+                return
+            self.discard_threads += 1
+
+    def close(self) -> None:
+        """Waits until all dropped copies are discarded. The caller does not hold the lock."""
+        member = self.member
+        while True:
+            with member.lock:
+                member.changed.wait_for(lambda: self.discards or not self.copies)
+                if not self.copies:
+                    return
+                self.discard_threads += 1
+            self.discard_all()
+
+    def discard_all(self) -> None:
+        """The caller counts in `discard_threads`, and does not hold the lock."""
         member = self.member
         events = member.events
-        events.call(events.prepare, shard)
-        shard._is_ready = True
-        member.wakeup()
-        shard._settled.wait()
-        is_unclaimed = self.incoming.get(shard.id) is shard
-        if is_unclaimed:
-            events.call(events.discard, shard)
-            with member.lock:
-                del self.incoming[shard.id]
-                member.wakeup()
-                member.changed.notify_all()
+        while True:
+            with member.turn(), member.lock:
+                if not self.discards:
+                    self.discard_threads -= 1
+                    return
+                copy = self.discards.popleft()
+            events.call(events.discard, copy.shard)
+            with member.turn(), member.lock:
+                self.forget(copy)
+
+    def forget(self, copy: Copy) -> None:
+        del self.copies[copy.shard.id]
+        self.member.wakeup()
+        self.member.changed.notify_all()

@@ -21,6 +21,7 @@ from ._execution import is_async
 from ._executor import DaemonExecutor
 from ._hold import Hold, MemberHold
 from ._hosting import host
+from ._labels import label_list
 from ._log_queue import queued_log
 from ._member import BACKOFF_S, MAX_BACKOFF_S, Config, History, Member
 from ._runtime import log, now, spawn, to_ms
@@ -59,6 +60,8 @@ class Worker:
             ends no earlier than a second after it has released its last shard, so that late calls
             are rejected, and not cut off.
         rack: The worker's rack or zone.
+        labels: What the worker has, such as `"gpu"` or `"region=eu"`. It gets only shards whose
+            requirements are among them. `rack` adds the label `rack=`.
         capacity: Its share of the shards, relative to the other workers. With 0 it gets only
             pinned shards.
         start_from: Where the group starts in a topic that it has not read yet.
@@ -71,8 +74,11 @@ class Worker:
         drain_timeout: After `stop`, how long it keeps working while the cluster moves its shards.
         prepare: Loads a shard's state before it moves here. An error is logged, and counts as
             ready. A shard without a live owner is assigned without this call.
-        discard: Follows `prepare` if the shard is not assigned after all. For one shard,
-            `prepare`, `discard` and `work` never overlap.
+            In a group with standbys, it also loads copies of other workers' shards. It is then
+            called again after an error, and to replace a copy with a newer one.
+        discard: Follows the last `prepare` if the work does not get its result. For one shard,
+            `prepare`, `discard` and `work` never overlap, with one exception: the work does not
+            wait for a standby's `prepare`, whose late result is discarded.
         prepare_timeout: How long a move waits for `prepare`.
         unload: Gets a shard's id and owner epoch when this worker has lost it for good, and its
             work and holds have ended. A pause does not call it, so drop the shard's state here.
@@ -99,6 +105,7 @@ class Worker:
         name: str | None = None,
         address: str | None = None,
         rack: str | None = None,
+        labels: Iterable[str] = (),
         capacity: int | None = None,
         start_from: Literal["earliest", "latest"] | None = None,
         session_timeout: float | None = None,
@@ -121,6 +128,7 @@ class Worker:
             "name": name,
             "address": address,
             "rack": rack,
+            "labels": label_list(labels) or None,  # Older nodes reject the field.
             "capacity": capacity,
             "start_from": start_from,
         }

@@ -273,6 +273,35 @@ def discard(shard):
     scenario_file(f"{shard.name}.discarded").touch()
 
 
+def note_call(call, shard):
+    with scenario_file("copies").open("a") as journal:
+        journal.write(f"{call} {shard.name}\n")
+
+
+def load_copy(shard):
+    note_call("prepare", shard)
+    if scenario_file("hang").exists():
+        note_call("hanging", shard)
+    while scenario_file("hang").exists():
+        time.sleep(PAUSE_S)
+    if scenario_file("fail").exists():
+        raise RuntimeError("this load fails")
+    note_call("loaded", shard)
+
+
+def drop_copy(shard):
+    note_call("discard", shard)
+
+
+def set_requirements(client, topic):
+    """For tests/integration/libraries/test_standbys.py."""
+    client.create_shards("other", ["made"], requires=["gpu"])
+    child = roster.StreamShard("child", ["parent"], requires=["gpu"])
+    client.sync_shards("stream", lambda: [roster.StreamShard("parent"), child])
+    changed = [roster.NamedShard("cleared", []), roster.NamedShard("acme", ["gpu"])]
+    client.sync_shards(topic, lambda: ["plain", roster.NamedShard("kept"), *changed])
+
+
 # The suite asks about the worker by creating a file. Renaming it makes the whole response appear.
 
 
@@ -304,10 +333,16 @@ def make_worker(nodes, group, topic, session_ms, mode):
         "listing": {"sync_shards": {topic: list_stream}, "sync_interval": 0.1},
         "pinned": {"capacity": 0},
         "prepare": {"prepare": prepare, "discard": discard, "prepare_timeout": 300},
+        "standby": {"prepare": load_copy, "discard": drop_copy, "prepare_timeout": 300},
+        "impatient": {"prepare": load_copy, "prepare_timeout": 0.5},
     }
     options = options_by_mode.get(mode, {})
     work = WORK_BY_MODE.get(mode, count)
     client = roster.Client(nodes)
+    if labels := os.environ.get("LABELS"):
+        options["labels"] = labels.split(";")
+    if mode == "requiring":
+        set_requirements(client, topic)
     return roster.Worker(client, group, [topic], work, session_timeout=session_ms / 1000, **options)
 
 
