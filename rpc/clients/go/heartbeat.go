@@ -108,6 +108,7 @@ func (m *member) nextHeartbeat() *heartbeatRequest {
 		Address:          m.Address,
 		Name:             m.Name,
 		Rack:             m.Rack,
+		Labels:           m.Labels,
 		StartFrom:        m.StartFrom,
 		SessionTimeoutMs: m.SessionTimeout.Milliseconds(),
 		ReleaseTimeoutMs: m.ReleaseTimeout.Milliseconds(),
@@ -128,6 +129,7 @@ func (m *member) nextHeartbeat() *heartbeatRequest {
 		body.Capacity = &m.Capacity
 	}
 	m.reportWarmups(body)
+	m.reportStandby(body)
 
 	// Offsets come first, since a shard is released only with or after its last one.
 	body.Offsets, m.hasBacklog = m.nextOffsets()
@@ -209,12 +211,10 @@ func (m *member) applyResponse(response heartbeatResponse, sentAt time.Duration)
 	m.ackFailures()
 	m.requestStops()
 	m.forgetStoppedShards()
-	if m.isLeaving() {
-		m.updateWarmups(nil, nil)
-	} else {
-		m.updateWarmups(response.Prepare, response.Shards)
-	}
+	m.receiveStandby()
+	m.updateWarmups()
 	m.startIdleShards()
+	m.startStandbyLoads()
 	m.changed.Broadcast()
 }
 

@@ -227,11 +227,11 @@ func TestAHoldIsNoActivityOrSuccessOfTheWork(t *testing.T) {
 
 func TestAHoldWaitsForTheWarmupButNotForWork(t *testing.T) {
 	m, _ := owning()
-	pending := &warmup{endPending: func() {}}
+	pending := &warmup{isAwaited: true, endPending: func() {}}
 	m.warmups["t/c"] = pending
 	respond(m, `{"shards": {"t/c": {"owner_epoch": 1}}}`)
 	expectNotOwner(t, m, "t/c", "prepared")
-	pending.isReady = true
+	pending.phase = idle
 	respond(m, `{}`)
 	hold(t, m, "t/c")
 }

@@ -56,6 +56,7 @@ type member struct {
 
 	shards  map[string]*ownedShard
 	warmups map[string]*warmup
+	standby standby
 
 	stopGrace  time.Duration // how long work may take to stop without a warning
 	overdue    atomic.Int32  // how many shards are past that

@@ -11,6 +11,7 @@ type heartbeatRequest struct {
 	Address          string    `json:"address,omitempty"`
 	Name             string    `json:"name,omitempty"`
 	Rack             string    `json:"rack,omitempty"`
+	Labels           []string  `json:"labels,omitempty"`
 	Capacity         *int      `json:"capacity,omitempty"`
 	StartFrom        StartFrom `json:"start_from,omitempty"`
 	SessionTimeoutMs int64     `json:"session_timeout_ms,omitempty"`
@@ -35,6 +36,11 @@ type heartbeatRequest struct {
 	Lag       map[string]int64         `json:"lag,omitempty"`
 	TimeLagMs map[string]int64         `json:"time_lag_ms,omitempty"`
 	Ready     []string                 `json:"ready,omitempty"`
+
+	// The copies that it keeps as a standby.
+	StandbyVersion int64           `json:"standby_version,omitempty"`
+	StandbyReady   map[string]bool `json:"standby_ready,omitempty"`
+	StandbyFetch   []string        `json:"standby_fetch,omitempty"`
 }
 
 type heartbeatResponse struct {
@@ -49,6 +55,14 @@ type heartbeatResponse struct {
 	Drained          bool                    `json:"drained"`
 	Cluster          string                  `json:"cluster"`
 	HasOffsets       bool                    `json:"has_offsets"`
+	Standby          *standbyList            `json:"standby"`
+	StandbyPositions map[string]announcement `json:"standby_positions"`
+}
+
+type standbyList struct {
+	Version   int64    `json:"version"`
+	RefreshMs int64    `json:"refresh_ms"`
+	Shards    []string `json:"shards"` // nil if they have not changed
 }
 
 func (r *heartbeatResponse) isFromRoster() bool { return r.ValidMs != nil }

@@ -31,6 +31,10 @@ type ShardSpec struct {
 	// Parents names at most two shards that must be finished first. Empty names are left out.
 	// Only a stream shard has parents.
 	Parents []string
+
+	// Requires has the labels that the shard's worker must have. If it is nil, the shard keeps its
+	// present requirements. An empty slice clears them.
+	Requires []string
 }
 
 // StreamShard returns the spec of a shard as a stream lists it. The stream must never use the name
@@ -76,8 +80,9 @@ type syncResponse struct {
 func (r *syncResponse) isFromRoster() bool { return r.Created != nil }
 
 type declaredShard struct {
-	Name    string   `json:"name"`
-	Parents []string `json:"parents"`
+	Name     string   `json:"name"`
+	Parents  []string `json:"parents,omitzero"`
+	Requires []string `json:"requires,omitzero"`
 }
 
 // ShardSync makes a [Worker] call [Client.SyncShards] when it starts, and then at an interval.
@@ -147,7 +152,7 @@ func (c *Client) trySync(ctx context.Context, topic string, list ListFunc) (Sync
 // encodeList checks only what the request cannot express. The cluster judges the list, so that its
 // doctor can report it.
 func encodeList(specs []ShardSpec) (map[string]any, error) {
-	names := []string{} // In JSON, nil would be null.
+	names := []any{} // In JSON, nil would be null.
 	var stream []declaredShard
 	for _, spec := range specs {
 		switch {
@@ -155,6 +160,8 @@ func encodeList(specs []ShardSpec) (map[string]any, error) {
 			stream = append(stream, declare(spec))
 		case len(spec.Parents) > 0:
 			return nil, fmt.Errorf("roster: %s has parents, so it must be a StreamShard", spec.Name)
+		case spec.Requires != nil:
+			names = append(names, declaredShard{Name: spec.Name, Requires: spec.Requires})
 		default:
 			names = append(names, spec.Name)
 		}
@@ -169,7 +176,7 @@ func encodeList(specs []ShardSpec) (map[string]any, error) {
 }
 
 func declare(spec ShardSpec) declaredShard {
-	shard := declaredShard{Name: spec.Name, Parents: []string{}}
+	shard := declaredShard{Name: spec.Name, Parents: []string{}, Requires: spec.Requires}
 	for _, parent := range spec.Parents {
 		if parent != "" {
 			shard.Parents = append(shard.Parents, parent)

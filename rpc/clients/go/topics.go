@@ -32,13 +32,21 @@ func (p *shardPage) isFromRoster() bool { return p.Shards != nil }
 
 // CreateShards creates the shards, and the topic, unless they exist.
 func (c *Client) CreateShards(ctx context.Context, topic string, names ...string) error {
-	return c.changeShards(ctx, topic, "create", names)
+	return c.changeShards(ctx, topic, "create", names, nil)
+}
+
+// CreateShardsRequiring is like [Client.CreateShards]. The shards, also existing ones, then run
+// only on workers that have all these labels.
+func (c *Client) CreateShardsRequiring(
+	ctx context.Context, topic string, labels []string, names ...string,
+) error {
+	return c.changeShards(ctx, topic, "create", names, labels)
 }
 
 // DeleteShards asks the owners to release the shards, which are then deleted with their offsets.
 // It does not wait for that.
 func (c *Client) DeleteShards(ctx context.Context, topic string, names ...string) error {
-	return c.changeShards(ctx, topic, "delete", names)
+	return c.changeShards(ctx, topic, "delete", names, nil)
 }
 
 // DeleteShardsAndWait is like [Client.DeleteShards], but waits until nobody works on the shards.
@@ -98,10 +106,15 @@ func (c *Client) readPage(ctx context.Context, topic, query string) (shardPage, 
 }
 
 // changeShards takes the action "create" or "delete".
-func (c *Client) changeShards(ctx context.Context, topic, action string, names []string) error {
+func (c *Client) changeShards(
+	ctx context.Context, topic, action string, names, requires []string,
+) error {
 	path := pathOf("topics", topic, "shards")
 	for start := 0; start < len(names); start += maxBatch {
 		body := map[string][]string{action: names[start:min(start+maxBatch, len(names))]}
+		if requires != nil {
+			body["requires"] = requires
+		}
 		if err := c.Call(ctx, http.MethodPost, path, body, new(shardChangeResponse)); err != nil {
 			return err
 		}

@@ -1,22 +1,25 @@
 package roster
 
-// Warm-up: runs Prepare for announced shards, and Discard for those that are not assigned.
-// A shard's Prepare, Discard and Work never overlap.
+// Runs Prepare for warm-ups and standbys, and Discard for copies that the work does not get.
+// A shard's Prepare and Discard never overlap. Nor do they overlap with its Work, unless that has
+// cancelled a standby's load.
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"strings"
 	"time"
 )
 
 const defaultPrepareTimeout = time.Minute
 
-// IncomingShard is planned to move here. Another worker still owns it, so only read.
+// IncomingShard may move here. Another worker still owns it, so only read.
 type IncomingShard struct {
 	ID             string // "topic/name"
 	Topic, Name    string
-	Offset         int64     // as committed when it was announced; the work may begin at a later one
+	Offset         int64     // as committed shortly before Prepare; the work may begin at a later one
 	Text           string    // that was committed with the offset
 	Cursor         string    // as for a Shard
 	StartTimestamp time.Time // as for a Shard
@@ -37,88 +40,190 @@ func newIncomingShard(id string, entry announcement) IncomingShard {
 	}
 }
 
-// warmup is guarded by the member's lock.
+type warmupPhase int
+
+const (
+	loading warmupPhase = iota
+	idle
+	discarding
+)
+
+// warmup is the copy that the calls of Prepare have left for one shard. Each call replaces that of
+// the one before. It is guarded by the member's lock.
 type warmup struct {
-	pending              context.Context // It ends when the move no longer waits for Prepare.
-	endPending           context.CancelFunc
-	isReady, isCancelled bool
+	shard      IncomingShard      // of the last load
+	endPending context.CancelFunc // tells that load that its result is no longer wanted
+	phase      warmupPhase
+	changedAt  time.Duration // when the last load began or ended
+	offset     int64         // the highest that it may contain
+	failures   int           // consecutive ones
+	spread     float64       // Copies that were loaded together are not all refreshed together.
+
+	isLoaded  bool // Some load has succeeded.
+	isReady   bool // A load has ended since the move was announced.
+	isAwaited bool // The work must wait for the end of this load.
+	isDropped bool
+	isClaimed bool // The work has begun without waiting for this load.
 }
 
-func (m *member) updateWarmups(announced map[string]announcement, assigned map[string]shardOffset) {
+func (w *warmup) isReadyForMove() bool { return !w.isDropped && (w.isReady || w.isLoaded) }
+
+// updateWarmups drops the copies that are no longer wanted, and loads the announced shards.
+func (m *member) updateWarmups() {
 	for id, w := range m.warmups {
-		if _, isAnnounced := announced[id]; !isAnnounced {
-			_, isAssigned := assigned[id]
-			if !isAssigned {
-				w.isCancelled = true
-			}
-			w.endPending()
+		if !w.isClaimed {
+			m.updateWarmup(id, w)
 		}
 	}
-	for id, entry := range announced {
-		if m.warmups[id] == nil && m.shards[id] == nil {
-			w := new(warmup)
-			w.pending, w.endPending = context.WithCancel(m.ctx)
-			m.warmups[id] = w
-			go m.runWarmup(w, newIncomingShard(id, entry))
+	if m.isLeaving() {
+		return
+	}
+	for id, entry := range m.lastResponse.Prepare {
+		w := m.warmups[id]
+		needsLoad := w == nil || w.phase == idle && !w.isReadyForMove()
+		if needsLoad && m.shards[id] == nil {
+			m.startLoad(newIncomingShard(id, entry), true)
 		}
 	}
-	m.changed.Broadcast()
+}
+
+func (m *member) updateWarmup(id string, w *warmup) {
+	announced, isAnnounced := m.lastResponse.Prepare[id]
+	position, isAssigned := m.lastResponse.Shards[id]
+	_, isListed := m.standby.listed[id]
+	if !isAssigned {
+		position = announced.shardOffset
+	}
+	w.isReady = w.isReady && isAnnounced
+
+	isComing := isAnnounced || isAssigned
+	isWanted := isComing || isListed
+	switch {
+	case m.isLeaving() || !isWanted:
+		m.dropWarmup(w)
+	case isComing && position.Offset < w.offset:
+		w.isAwaited = true // The group was rewound, so the work must not find it.
+		m.dropWarmup(w)
+	case isAssigned:
+		w.endPending()
+	case !isComing && !w.isDropped:
+		w.isAwaited = false // A cancelled move's load goes on as a standby's.
+	}
+}
+
+func (m *member) prepareTimeout() time.Duration {
+	return cmp.Or(m.PrepareTimeout, defaultPrepareTimeout)
 }
 
 func (m *member) reportWarmups(body *heartbeatRequest) {
 	if m.Prepare == nil {
 		return
 	}
-	body.PrepareTimeoutMs = defaultPrepareTimeout.Milliseconds()
-	if m.PrepareTimeout != 0 {
-		body.PrepareTimeoutMs = m.PrepareTimeout.Milliseconds()
-	}
-	for id, w := range m.warmups {
-		if w.isReady && w.pending.Err() == nil {
+	body.PrepareTimeoutMs = m.prepareTimeout().Milliseconds()
+	for id := range m.lastResponse.Prepare {
+		if w := m.warmups[id]; w != nil && w.isReadyForMove() {
 			body.Ready = append(body.Ready, id)
 		}
 	}
 }
 
+func (m *member) hasUnclaimedWarmup(id string) bool {
+	w := m.warmups[id]
+	return w != nil && !w.isClaimed
+}
+
 // claimWarmup passes what was prepared to the work. It returns false if the work must wait.
 func (m *member) claimWarmup(id string) bool {
-	if w := m.warmups[id]; w != nil && (!w.isReady || w.isCancelled) {
+	if !m.hasUnclaimedWarmup(id) {
+		return true
+	}
+	switch w := m.warmups[id]; {
+	case w.phase == idle:
+		delete(m.warmups, id)
+	case w.phase == loading && !w.isAwaited:
+		w.isClaimed = true
+		m.dropWarmup(w)
+	default:
 		return false
 	}
-	delete(m.warmups, id)
 	return true
 }
 
 func (m *member) closeWarmups() {
 	m.Lock()
 	defer m.Unlock()
-	m.updateWarmups(nil, nil)
+	for _, w := range m.warmups {
+		m.dropWarmup(w)
+	}
 	for len(m.warmups) > 0 {
 		m.changed.Wait()
 	}
 }
 
-func (m *member) runWarmup(w *warmup, shard IncomingShard) {
-	err := isolate(func() error { return m.Prepare(w.pending, shard) })
-	if err != nil && !errors.Is(err, w.pending.Err()) {
-		m.workLog.Error("Prepare failed", "shard", shard.ID, "error", err)
+func (m *member) startLoad(shard IncomingShard, isWarmup bool) {
+	w := m.warmups[shard.ID]
+	if w == nil {
+		w = &warmup{spread: 1 - rand.Float64()/10}
+		m.warmups[shard.ID] = w
+	} else {
+		w.endPending()
 	}
+	pending, endPending := context.WithCancel(m.ctx)
+	w.shard, w.endPending = shard, endPending
+	w.phase, w.changedAt = loading, now()
+	w.offset = max(w.offset, shard.Offset)
+	w.isAwaited = isWarmup
+
+	go func() {
+		err := isolate(func() error { return m.Prepare(pending, shard) })
+		isFailure := err != nil && !errors.Is(err, pending.Err())
+		if isFailure && (isWarmup || m.mayLogStandbyFailure()) {
+			m.workLog.Error("Prepare failed", "shard", shard.ID, "error", err)
+		}
+		m.endLoad(pending, w, err)
+	}()
+}
+
+func (m *member) endLoad(pending context.Context, w *warmup, err error) {
 	m.Lock()
 	defer m.Unlock()
-	w.isReady = true
+	w.phase, w.changedAt = idle, now()
+	_, w.isReady = m.lastResponse.Prepare[w.shard.ID]
+	if err != nil || pending.Err() != nil { // A cancelled load may have returned early.
+		w.failures++
+	} else {
+		w.failures = 0
+		w.isLoaded = true
+		w.offset = w.shard.Offset
+	}
+
+	if w.isClaimed && err != nil {
+		m.forgetWarmup(w) // There is no late result, and the earlier one is the work's.
+	} else if w.isDropped {
+		m.dropWarmup(w)
+	}
 	m.wakeup()
-	for !w.isCancelled {
-		m.changed.Wait()
-		if m.warmups[shard.ID] != w {
-			return // The work has claimed it.
+}
+
+func (m *member) dropWarmup(w *warmup) {
+	w.isDropped = true
+	w.endPending()
+	if w.phase != idle {
+		return
+	}
+	w.phase = discarding
+	go func() {
+		if m.Discard != nil {
+			m.invoke(func() { m.Discard(w.shard) })
 		}
-	}
-	if m.Discard != nil {
-		m.Unlock()
-		m.invoke(func() { m.Discard(shard) })
 		m.Lock()
-	}
-	delete(m.warmups, shard.ID)
+		defer m.Unlock()
+		m.forgetWarmup(w)
+	}()
+}
+
+func (m *member) forgetWarmup(w *warmup) {
+	delete(m.warmups, w.shard.ID)
 	m.wakeup()
 	m.changed.Broadcast()
 }

@@ -53,6 +53,10 @@ type Worker struct {
 	// Rack is the worker's location, as for a Kafka consumer.
 	Rack string
 
+	// Labels say what the worker has, such as "gpu" or "region=eu". It gets only shards whose
+	// requirements are among them. Rack adds the label "rack=".
+	Labels []string
+
 	// Capacity is how much load this worker takes, compared with the others, or [PinnedOnly].
 	Capacity int
 
@@ -78,9 +82,13 @@ type Worker struct {
 	// Prepare loads a shard's state before it moves here. Its context ends when the move no longer
 	// waits for it. An error is logged, and counts as ready. It never overlaps with the shard's Work
 	// or holds. A shard without a live owner is assigned without Prepare.
+	//
+	// In a group with standbys, it also loads copies of other workers' shards. It is then called
+	// again after an error, and to replace a copy with a newer one. The work does not wait for such
+	// a call. Its context ends, and if it still returns nil, Discard follows while the work runs.
 	Prepare func(context.Context, IncomingShard) error
 
-	// Discard follows Prepare if the shard is not assigned after all.
+	// Discard follows the last Prepare if the work does not get its result.
 	Discard func(IncomingShard)
 
 	// PrepareTimeout is how long a move waits for Prepare. The default is a minute.
@@ -152,7 +160,7 @@ func (w *Worker) lingerLeft() time.Duration {
 	return max(0, w.lingerUntil-now())
 }
 
-// validate checks what the cluster cannot.
+// validate checks what the cluster cannot, and the labels.
 func (w *Worker) validate() error {
 	switch {
 	case w.Client == nil:
@@ -168,7 +176,7 @@ func (w *Worker) validate() error {
 			return errors.New("roster: ShardSync.Interval must not be negative")
 		}
 	}
-	return nil
+	return validateLabels(w.Labels)
 }
 
 func (w *Worker) startSyncs(ctx context.Context) (stop func()) {

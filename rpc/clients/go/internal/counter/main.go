@@ -246,6 +246,52 @@ func prepare(_ context.Context, shard roster.IncomingShard) error {
 	return nil
 }
 
+func noteCall(call string, shard roster.IncomingShard) {
+	journal, err := os.OpenFile(os.Getenv("SCENARIO")+"/copies", os.O_WRONLY|os.O_APPEND, 0)
+	must(err)
+	_, err = fmt.Fprintln(journal, call, shard.Name)
+	must(errors.Join(err, journal.Close()))
+}
+
+func loadCopy(_ context.Context, shard roster.IncomingShard) error {
+	isSet := func(name string) bool {
+		_, err := os.Stat(os.Getenv("SCENARIO") + "/" + name)
+		return err == nil
+	}
+	noteCall("prepare", shard)
+	if isSet("hang") {
+		noteCall("hanging", shard)
+	}
+	for isSet("hang") {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if isSet("fail") {
+		return errors.New("this load fails")
+	}
+	noteCall("loaded", shard)
+	return nil
+}
+
+// setRequirements is for tests/integration/libraries/test_standbys.py.
+func setRequirements(ctx context.Context, client *roster.Client, topic string) {
+	syncTo := func(topic string, specs ...roster.ShardSpec) {
+		list := func(context.Context) ([]roster.ShardSpec, error) { return specs, nil }
+		_, err := client.SyncShards(ctx, topic, list)
+		must(err)
+	}
+	gpu := []string{"gpu"}
+	must(client.CreateShardsRequiring(ctx, "other", gpu, "made"))
+	child := roster.StreamShard("child", "parent")
+	child.Requires = gpu
+	syncTo("stream", roster.StreamShard("parent"), child)
+	syncTo(topic, []roster.ShardSpec{
+		{Name: "plain"},
+		{Name: "kept"},
+		{Name: "cleared", Requires: []string{}},
+		{Name: "acme", Requires: gpu},
+	}...)
+}
+
 func discard(shard roster.IncomingShard) {
 	must(os.WriteFile(os.Getenv("SCENARIO")+"/"+shard.Name+".discarded", nil, 0o600))
 }
@@ -330,6 +376,18 @@ func main() {
 		worker.Prepare = prepare
 		worker.Discard = discard
 		worker.PrepareTimeout = 5 * time.Minute
+	case "standby":
+		worker.Prepare = loadCopy
+		worker.Discard = func(shard roster.IncomingShard) { noteCall("discard", shard) }
+		worker.PrepareTimeout = 5 * time.Minute
+	case "impatient":
+		worker.Prepare = loadCopy
+		worker.PrepareTimeout = 500 * time.Millisecond
+	case "requiring":
+		setRequirements(ctx, worker.Client, os.Args[3])
+	}
+	if labels := os.Getenv("LABELS"); labels != "" {
+		worker.Labels = strings.Split(labels, ";")
 	}
 	must(worker.Run(ctx))
 }
