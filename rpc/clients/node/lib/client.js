@@ -4,7 +4,7 @@
 const { requestError } = require('./errors');
 const { Router } = require('./router');
 const { syncShards } = require('./sync');
-const { Topic, toNames } = require('./topic');
+const { Topic, toNames, toRequires } = require('./topic');
 const { Transport, pathOf } = require('./transport');
 
 const WATCH_WAIT_MS = 5000; // Bounds how long a watch stays at an unresponsive node.
@@ -20,9 +20,9 @@ class Client {
     transports.set(this, this.#transport);
   }
 
-  async createShards(topicName, names, { signal } = {}) {
+  async createShards(topicName, names, { requires, signal } = {}) {
     const topic = new Topic(this.#transport, topicName, signal);
-    await topic.change('create', toNames(names));
+    await topic.change('create', toNames(names), toRequires(requires));
   }
 
   async deleteShards(topicName, iterable, { wait = false, signal } = {}) {

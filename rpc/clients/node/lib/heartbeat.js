@@ -31,6 +31,7 @@ function buildHeartbeat(member, offsets, waitMs) {
       stallReports(member.execution.working, member.events, member.latest.stallThresholdMs),
     ),
     ready: member.warmup.readyIds(),
+    ...member.standby.report(),
   };
 }
 
@@ -41,6 +42,7 @@ function settings(options) {
     address: options.address,
     name: options.name,
     rack: options.rack,
+    labels: options.labels.length > 0 ? options.labels : undefined, // Older nodes reject the field.
     capacity: options.capacity,
     start_from: options.startFrom,
     session_timeout_ms: options.sessionTimeoutMs,

@@ -64,15 +64,24 @@ export interface Owner {
   readonly address?: string | undefined;
 }
 
+/** A name with its requirements. */
+export interface NamedShard {
+  name: string;
+  /** The labels that its worker must have. `undefined` keeps the present ones, `[]` clears them. */
+  requires: readonly string[] | undefined;
+}
+
 /** A shard as a stream lists it. It is assigned when the group has finished its parents. */
 export interface StreamShard {
   name: string;
   /** The names of up to two parents. Entries that are null, undefined or empty are dropped. */
   parents: readonly (string | null | undefined)[];
+  /** As for a {@link NamedShard}. */
+  requires?: readonly string[] | undefined;
 }
 
 /** Either names, or the complete listing of a stream in any order. */
-export type ShardList = Iterable<string> | Iterable<StreamShard>;
+export type ShardList = Iterable<string | NamedShard> | Iterable<StreamShard>;
 
 /**
  * Returns all shards that a topic should have. It must read its source anew in each call: a list
@@ -168,8 +177,12 @@ export interface ClientOptions {
 export class Client implements AsyncDisposable {
   /** The client connects on first use. */
   constructor(options: ClientOptions);
-  /** Creates the shards, and the topic, unless they exist. */
-  createShards(topic: string, names: Iterable<string>, options?: Abortable): Promise<void>;
+  /** Creates the shards, and the topic, unless they exist. `requires` also applies to old ones. */
+  createShards(
+    topic: string,
+    names: Iterable<string>,
+    options?: Abortable & { requires?: readonly string[] | undefined },
+  ): Promise<void>;
   /**
    * Asks the owners to release the shards, which are then deleted with their offsets.
    * With `wait`, it resolves only when nobody works on them.
@@ -291,11 +304,11 @@ export interface IncomingShard extends Pick<
   Shard,
   'id' | 'topic' | 'name' | 'cursor' | 'startTimestampMs'
 > {
-  /** As committed when the shard was announced. The work may begin at a later offset. */
+  /** As committed shortly before `prepare`. The work may begin at a later offset. */
   readonly offset: number;
   readonly text: string;
   readonly ownerAddress?: string | undefined;
-  /** It is aborted when the move no longer waits for `prepare`, which should then settle soon. */
+  /** It is aborted when the result of `prepare` is no longer wanted. That should then settle soon. */
   readonly signal: AbortSignal;
 }
 
@@ -337,6 +350,11 @@ export interface WorkerOptions {
   startFrom?: 'earliest' | 'latest' | undefined;
   /** As for a Kafka consumer. */
   rack?: string | undefined;
+  /**
+   * What the worker has, such as "gpu" or "region=eu". It gets only shards whose requirements are
+   * among them. `rack` adds the label "rack=".
+   */
+  labels?: readonly string[] | undefined;
   /** A static name that is stable across restarts. */
   name?: string | undefined;
   /** How long the shards wait for the next worker of that name, once this one has ended. */
@@ -346,9 +364,13 @@ export interface WorkerOptions {
   /**
    * Loads a shard's state before it moves here. An error is logged, and counts as ready. It never
    * overlaps with the shard's work or holds. A shard without a live owner is assigned without it.
+   *
+   * In a group with standbys, it also loads copies of other workers' shards. It is then called
+   * again after an error, and to replace a copy with a newer one. The work does not wait for such
+   * a call. Its signal is aborted, and if it still resolves, `discard` follows while the work runs.
    */
   prepare?: ((shard: IncomingShard) => unknown) | undefined;
-  /** Follows `prepare` if the shard is not assigned after all. Both are awaited. */
+  /** Follows the last `prepare` if the work does not get its result. Both are awaited. */
   discard?: ((shard: IncomingShard) => unknown) | undefined;
   /** How long a move waits for `prepare`; 60,000 by default. */
   prepareTimeoutMs?: number | undefined;

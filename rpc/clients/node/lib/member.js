@@ -15,6 +15,7 @@ const { Lease } = require('./lease');
 const { OffsetQueue } = require('./offsets');
 const { OwnedShard } = require('./owned-shard');
 const { stalledShards } = require('./stalls');
+const { Standby } = require('./standby');
 const { MAX_TIMER_MS, now, runAt, sleep } = require('./time');
 const { MAX_WAIT_MS, RETRY_MS, TIMEOUT_MS, pathOf } = require('./transport');
 const { DEFAULT_TEXT_MAX_BYTES } = require('./values');
@@ -33,6 +34,7 @@ class Member extends EventEmitter {
   pending = new OffsetQueue();
   execution = new Execution(this);
   warmup = new Warmup(this);
+  standby = new Standby(this);
   deadlines = new Deadlines(this);
   watchdog;
   lease = new Lease(0, 0); // from the last response
@@ -381,9 +383,15 @@ class Member extends EventEmitter {
       shard.acknowledge(sent, rejected[shard.id]);
     }
     this.#stopLostShards(finished);
-    this.warmup.update(this.isLeaving ? {} : prepare, this.assignment());
+    this.standby.receive(response);
+    if (this.isLeaving) {
+      this.warmup.update({}, {}, new Set());
+    } else {
+      this.warmup.update(prepare, this.assignment(), this.standby.listed);
+    }
     this.#addNewShards();
     this.execution.startIdleShards();
+    this.standby.startLoads(response);
     this.deadlines.enforce(); // The watchdog has only been told the first shard that has started.
     this.emit('change');
   }

@@ -1,5 +1,5 @@
 'use strict';
-// Checks a worker's options, as far as the cluster cannot.
+// Checks a worker's options, so that a mistake shows before the worker joins.
 
 const { Client } = require('./client');
 
@@ -11,6 +11,7 @@ const TYPES = {
   address: 'string',
   name: 'string',
   rack: 'string',
+  labels: 'array',
   capacity: 'number',
   startFrom: 'string',
   sessionTimeoutMs: 'number',
@@ -33,7 +34,11 @@ const DEFAULTS = {
   drainTimeoutMs: 0,
   prepareTimeoutMs: 60000,
   syncShards: [],
+  labels: [],
 };
+const MAX_LABELS = 64;
+const MAX_LABEL_BYTES = 127;
+const MAX_LIST_BYTES = 1024; // with commas between the labels
 
 // Returns a copy of the options, with the defaults.
 function workerOptions(given = {}) {
@@ -51,7 +56,33 @@ function workerOptions(given = {}) {
       throw new RangeError('the option intervalMs must be positive');
     }
   }
+  options.labels = checkLabels(options.labels);
   return options;
+}
+
+// Returns a copy.
+function checkLabels(labels) {
+  if (labels.length > MAX_LABELS || Buffer.byteLength(labels.join()) > MAX_LIST_BYTES) {
+    throw new RangeError(
+      `a worker can have at most ${MAX_LABELS} labels, of ${MAX_LIST_BYTES} bytes in all`,
+    );
+  }
+  for (const label of labels) {
+    if (typeof label !== 'string') {
+      throw new TypeError('a label must be a string');
+    }
+    const hasLegalSize = label !== '' && Buffer.byteLength(label) <= MAX_LABEL_BYTES;
+    const hasSeparator = [...label].some((letter) => letter <= ' ' || ',\x7f'.includes(letter));
+    if (!hasLegalSize || hasSeparator || !label.isWellFormed()) {
+      throw new RangeError(
+        `the label "${label}" must have 1 to ${MAX_LABEL_BYTES} bytes without a space or a comma`,
+      );
+    }
+    if (label.startsWith('rack=')) {
+      throw new RangeError(`the label "${label}" comes from the option rack; set that instead`);
+    }
+  }
+  return [...labels];
 }
 
 function check(options, types, required) {

@@ -4,7 +4,7 @@
 const { SyncConflictError, toError } = require('./errors');
 const { summarize } = require('./events');
 const { abortable, sleep } = require('./time');
-const { toArray } = require('./topic');
+const { toArray, toRequires } = require('./topic');
 
 const MAX_ATTEMPTS = 5;
 const RETRY_DELAY_MS = 100;
@@ -53,22 +53,37 @@ async function trySync(topic, list, logger) {
 function encodeList(items) {
   // A NULL in a table of tenants is one invalid name, which must not block the others.
   const names = items.map((item) => (item === null ? '' : item));
-  if (names.every((name) => typeof name === 'string')) {
-    // A lone surrogate would make the whole request invalid JSON. UTF-8 replaces it.
-    return { names: names.map((name) => Buffer.from(name).toString()) };
+  if (names.every((name) => typeof name === 'string' || isNamedShard(name))) {
+    return { names: names.map(encodeName) };
   }
   return { stream_shards: items.map(encodeStreamShard) };
 }
 
+// An object with only a name is more likely a stream shard whose parents were forgotten.
+function isNamedShard(item) {
+  return typeof item?.name === 'string' && 'requires' in item && !('parents' in item);
+}
+
+function encodeName(item) {
+  if (typeof item === 'string') {
+    return item.toWellFormed(); // A lone surrogate would make the whole request invalid JSON.
+  }
+  const name = encodeName(item.name);
+  const requires = toRequires(item.requires);
+  return requires ? { name, requires } : name;
+}
+
 function encodeStreamShard(item) {
   if (typeof item?.name !== 'string' || !Array.isArray(item.parents)) {
-    throw new TypeError('the list must have only names, or only objects like { name, parents }');
+    throw new TypeError(
+      'the list must have only names and { name, requires }, or only objects like { name, parents }',
+    );
   }
   const parents = item.parents.filter((parent) => parent != null && parent !== '');
   if (parents.some((parent) => typeof parent !== 'string')) {
     throw new TypeError(`the parents of ${item.name} must be strings`);
   }
-  return { name: item.name, parents };
+  return { name: item.name, parents, requires: toRequires(item.requires) };
 }
 
 // Runs an entry of a worker's option syncShards, until the signal is aborted.

@@ -41,10 +41,10 @@ class Topic {
   }
 
   // The action is 'create' or 'delete'.
-  async change(action, names) {
+  async change(action, names, requires) {
     for (let start = 0; start < names.length; start += MAX_NAMES) {
       await this.#transport.send('POST', this.#path, {
-        body: { [action]: names.slice(start, start + MAX_NAMES) },
+        body: { [action]: names.slice(start, start + MAX_NAMES), requires },
         signal: this.signal,
         isFromRoster: (result) => 'created_count' in result,
       });
@@ -107,4 +107,15 @@ function toNames(iterable) {
   return names;
 }
 
-module.exports = { Topic, toArray, toNames };
+// Returns undefined if there is no list, which keeps a shard's present requirements.
+function toRequires(labels) {
+  if (labels == null) {
+    return undefined;
+  }
+  if (!Array.isArray(labels) || labels.some((label) => typeof label !== 'string')) {
+    throw new TypeError('requires must be an array of strings');
+  }
+  return labels;
+}
+
+module.exports = { Topic, toArray, toNames, toRequires };

@@ -2,7 +2,14 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, NotOwnerError, Worker } from 'roster-client';
 
@@ -123,6 +130,40 @@ async function prepare(shard) {
   }
 }
 
+function noteCall(call, shard) {
+  appendFileSync(`${process.env.SCENARIO}/copies`, `${call} ${shard.name}\n`);
+}
+
+async function loadCopy(shard) {
+  const isSet = (name) => existsSync(`${process.env.SCENARIO}/${name}`);
+  noteCall('prepare', shard);
+  if (isSet('hang')) {
+    noteCall('hanging', shard);
+  }
+  while (isSet('hang')) {
+    await sleep(10);
+  }
+  if (isSet('fail')) {
+    throw new Error('this load fails');
+  }
+  noteCall('loaded', shard);
+}
+
+// For tests/integration/libraries/test_standbys.py.
+async function setRequirements(client) {
+  await client.createShards('other', ['made'], { requires: ['gpu'] });
+  await client.syncShards('stream', () => [
+    { name: 'parent', parents: [] },
+    { name: 'child', parents: ['parent'], requires: ['gpu'] },
+  ]);
+  await client.syncShards(topic, () => [
+    'plain',
+    { name: 'kept', requires: undefined },
+    { name: 'cleared', requires: [] },
+    { name: 'acme', requires: ['gpu'] },
+  ]);
+}
+
 function describeStart({ cursor, startTimestampMs }) {
   if (cursor !== undefined) {
     return `cursor ${cursor}`;
@@ -194,6 +235,12 @@ const options = {
   deadline: { drainTimeoutMs: 500 },
   pinned: { capacity: 0 },
   prepare: { prepare, discard, prepareTimeoutMs: 300000 },
+  standby: {
+    prepare: loadCopy,
+    discard: (shard) => noteCall('discard', shard),
+    prepareTimeoutMs: 300000,
+  },
+  impatient: { prepare: loadCopy, prepareTimeoutMs: 500 },
   slow: { work: stopSlowly },
   stubborn: { work: neverStop },
   blocking: { work: block },
@@ -240,8 +287,13 @@ async function work(shard) {
   }
 }
 
+const client = new Client({ nodes: nodes.split(',') });
+if (mode === 'requiring') {
+  await setRequirements(client);
+}
 const worker = new Worker({
-  client: new Client({ nodes: nodes.split(',') }),
+  client,
+  labels: process.env.LABELS ? process.env.LABELS.split(';') : [],
   group,
   topics: [topic],
   work,
