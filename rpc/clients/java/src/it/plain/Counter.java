@@ -3,6 +3,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.security.Security;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -13,6 +14,7 @@ import roster.Client;
 import roster.HealthHandler;
 import roster.Hold;
 import roster.IncomingShard;
+import roster.NamedShard;
 import roster.NotOwnerException;
 import roster.Shard;
 import roster.StreamShard;
@@ -128,6 +130,40 @@ public class Counter {
     if (shard.name().equals("erin")) {
       throw new Exception("this warm-up fails");
     }
+  }
+
+  static void noteCall(String call, IncomingShard shard) throws IOException {
+    var journal = Path.of(System.getenv("SCENARIO"), "copies");
+    Files.writeString(journal, call + " " + shard.name() + "\n", StandardOpenOption.APPEND);
+  }
+
+  static void loadCopy(IncomingShard shard) throws Exception {
+    var hang = Path.of(System.getenv("SCENARIO"), "hang");
+    noteCall("prepare", shard);
+    if (Files.exists(hang)) {
+      noteCall("hanging", shard);
+    }
+    while (Files.exists(hang)) {
+      Thread.sleep(10);
+    }
+    if (Files.exists(hang.resolveSibling("fail"))) {
+      throw new Exception("this load fails");
+    }
+    noteCall("loaded", shard);
+  }
+
+  /** For tests/integration/libraries/test_standbys.py. */
+  static void setRequirements(Client client, String topic) {
+    client.createShards("other", List.of("made"), List.of("gpu"));
+    var child = StreamShard.of("child", "parent").requiring("gpu");
+    client.syncStreamShards("stream", () -> List.of(StreamShard.of("parent"), child));
+    var shards =
+        List.of(
+            NamedShard.of("plain"),
+            NamedShard.of("kept"),
+            NamedShard.of("cleared").requiring(),
+            NamedShard.of("acme").requiring("gpu"));
+    client.syncNamedShards(topic, () -> shards);
   }
 
   static void discard(IncomingShard shard) throws Exception {
@@ -268,6 +304,13 @@ public class Counter {
               .prepare(Counter::prepare)
               .discard(Counter::discard)
               .prepareTimeout(Duration.ofMinutes(5));
+      case "standby" ->
+          builder
+              .prepare(Counter::loadCopy)
+              .discard(shard -> noteCall("discard", shard))
+              .prepareTimeout(Duration.ofMinutes(5));
+      case "impatient" -> builder.prepare(Counter::loadCopy).prepareTimeout(Duration.ofMillis(500));
+      case "requiring" -> setRequirements(client, args[2]);
       case "expiring" -> builder.work(Counter::linger).onLeaseExpired(Counter::markExpired);
       case "lingering" -> builder.work(Counter::linger);
       case "spawning" -> builder.work(Counter::runTool);
@@ -288,6 +331,10 @@ public class Counter {
               .work(Counter::readStream)
               .syncStreamShards(args[2], Duration.ofMillis(100), Counter::listStream);
       default -> {}
+    }
+    var labels = System.getenv().getOrDefault("LABELS", "");
+    if (!labels.isEmpty()) {
+      builder.labels(labels.split(";"));
     }
     worker = builder.build();
     if (mode.equals("probed")) {

@@ -46,12 +46,18 @@ public final class Client implements AutoCloseable {
 
   /** Creates the shards, and the topic, unless they exist. */
   public void createShards(String topic, Collection<String> names) {
-    new TopicShards(nodes, topic).change("create", names);
+    new TopicShards(nodes, topic).change("create", names, Map.of());
+  }
+
+  /** Creates the shards unless they exist, and sets the labels that each of them requires. */
+  public void createShards(String topic, Collection<String> names, Collection<String> requires) {
+    new TopicShards(nodes, topic)
+        .change("create", names, Map.of("requires", List.copyOf(requires)));
   }
 
   /** Deletes the shards and their offsets. It does not wait for their owners to release them. */
   public void deleteShards(String topic, Collection<String> names) {
-    new TopicShards(nodes, topic).change("delete", names);
+    new TopicShards(nodes, topic).change("delete", names, Map.of());
   }
 
   /** Deletes the shards, and returns whether all were released within the timeout. */
@@ -95,6 +101,17 @@ public final class Client implements AutoCloseable {
   public <E extends Exception> SyncResult syncShards(String topic, ShardLister<String, E> lister)
       throws E {
     return new ShardSync(new TopicShards(nodes, topic)).syncNames(lister);
+  }
+
+  /**
+   * Like {@link #syncShards}, and also sets the labels that the shards require.
+   *
+   * @throws E if the lister throws it, in which case nothing is changed
+   * @see Worker.Builder#syncNamedShards
+   */
+  public <E extends Exception> SyncResult syncNamedShards(
+      String topic, ShardLister<NamedShard, E> lister) throws E {
+    return new ShardSync(new TopicShards(nodes, topic)).syncNamed(lister);
   }
 
   /**

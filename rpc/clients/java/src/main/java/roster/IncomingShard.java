@@ -4,11 +4,11 @@ import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
 
-/** A shard that is planned to move here. Another worker still owns it, so only read. */
+/** A shard that may move here. Another worker still owns it, so only read. */
 public final class IncomingShard {
   private final String id;
   private final Map<String, Object> entry;
-  volatile boolean isAnnounced = true;
+  volatile boolean isWanted = true;
 
   IncomingShard(String id, Object entry) {
     this.id = id;
@@ -30,7 +30,7 @@ public final class IncomingShard {
     return id.split("/")[1];
   }
 
-  /** Returns the offset when the move was announced. The work may begin at a later one. */
+  /** Returns the offset shortly before the preparation. The work may begin at a later one. */
   public long offset() {
     return (Long) entry.getOrDefault("offset", 0L);
   }
@@ -40,7 +40,7 @@ public final class IncomingShard {
     return (String) entry.getOrDefault("text", "");
   }
 
-  /** Returns the {@linkplain Shard#cursor cursor} when the move was announced, if any. */
+  /** Returns the {@linkplain Shard#cursor cursor} at that time, if any. */
   public Optional<String> cursor() {
     return Optional.of(text()).filter(text -> !text.isEmpty());
   }
@@ -60,8 +60,8 @@ public final class IncomingShard {
     return Optional.ofNullable((String) entry.get("address"));
   }
 
-  /** Returns whether the move still waits for the preparation. If it is false, return soon. */
+  /** Returns whether the preparation is still wanted. If it is false, return or throw soon. */
   public boolean isPending() {
-    return isAnnounced;
+    return isWanted;
   }
 }

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
@@ -71,6 +72,7 @@ final class Member {
   private final String path;
   private final Watchdog watchdog;
   private final Warmup warmup;
+  private final Standby standby;
   private final Stalls stalls;
   private final SlowStops slowStops;
 
@@ -101,6 +103,7 @@ final class Member {
     events = context.events;
     hasJoined = isRejoin;
     warmup = new Warmup(this);
+    standby = new Standby(this, warmup);
     stalls = new Stalls(context);
     slowStops = new SlowStops(events);
     path = "/v1/groups/%s/members/%s".formatted(Nodes.quote(context.group), UUID.randomUUID());
@@ -458,6 +461,7 @@ final class Member {
     var report = new ShardReport(shards, sentSeq);
     report.addTo(heartbeat, Json.object(lastResponse.get("release")));
     warmup.report(heartbeat);
+    standby.report(heartbeat, !isLeaving);
     var stalled = stalls.report(shards.values(), stallThresholdMs());
     if (!stalled.isEmpty()) {
       heartbeat.put("stalled", stalled);
@@ -541,10 +545,14 @@ final class Member {
     }
 
     shards.values().forEach(this::acknowledge);
+    standby.receive(response);
     if (isLeaving) {
-      reconcile(Map.of(), Map.of());
+      warmup.update(Map.of(), Map.of(), Set.of());
+      reconcile(Map.of());
     } else {
-      reconcile(assignment, Json.object(response.get("prepare")));
+      warmup.update(Json.object(response.get("prepare")), assignment, standby.shardIds());
+      reconcile(assignment);
+      standby.startLoads(response);
     }
     deadlines.send();
     notifyAll();
@@ -615,7 +623,7 @@ final class Member {
   }
 
   /** Stops work before it starts any, since a shard can return under a new owner epoch. */
-  private void reconcile(Map<String, Object> assigned, Map<String, Object> announced) {
+  private void reconcile(Map<String, Object> assigned) {
     var revoked = new ArrayList<OwnedShard>();
     for (var shard : shards.values()) {
       if (isListed(shard, assigned)) {
@@ -637,14 +645,13 @@ final class Member {
 
     var added = assigned.keySet().stream().filter(id -> !shards.containsKey(id)).toList();
     events.assigned(added);
-    warmup.cancelUnplanned(announced, assigned.keySet());
     for (var id : added) {
       shards.put(id, new OwnedShard(this, id, Json.object(assigned.get(id)), lease));
     }
 
     var budget = new StartBudget();
     startIdleShards(budget);
-    warmup.start(announced, budget);
+    warmup.start(budget);
     if (budget.hasDeferred()) {
       wakeup();
     }

@@ -5,7 +5,8 @@ import java.util.Collection;
 /**
  * Supplies the shards that a topic should have, such as the tenants in a database.
  *
- * @param <T> {@link String} for names, or {@link StreamShard} for the listing of a stream
+ * @param <T> {@link String} or {@link NamedShard} for names, or {@link StreamShard} for the listing
+ *     of a stream
  * @param <E> the checked exception that the lister can throw, if any
  */
 @FunctionalInterface

@@ -2,6 +2,7 @@ package roster;
 
 import java.lang.System.Logger.Level;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
@@ -20,13 +21,35 @@ final class ShardSync {
   }
 
   <E extends Exception> SyncResult syncNames(ShardLister<String, E> lister) throws E {
-    // A NULL in a table of tenants is one invalid name, which must not block the others.
-    return run(lister, "names", name -> name == null ? "" : name);
+    return run(lister, "names", ShardSync::nameOrEmpty);
+  }
+
+  <E extends Exception> SyncResult syncNamed(ShardLister<NamedShard, E> lister) throws E {
+    return run(lister, "names", ShardSync::encodeNamed);
   }
 
   <E extends Exception> SyncResult syncStream(ShardLister<StreamShard, E> lister) throws E {
-    return run(
-        lister, "stream_shards", shard -> Map.of("name", shard.name(), "parents", shard.parents()));
+    return run(lister, "stream_shards", ShardSync::encodeStream);
+  }
+
+  /** A NULL in a table of tenants is one invalid name, which must not block the others. */
+  private static String nameOrEmpty(String name) {
+    return name == null ? "" : name;
+  }
+
+  private static Object encodeNamed(NamedShard shard) {
+    var name = nameOrEmpty(shard.name());
+    if (shard.requires().isEmpty()) {
+      return name;
+    }
+    return Map.of("name", name, "requires", shard.requires().get());
+  }
+
+  private static Object encodeStream(StreamShard shard) {
+    var item =
+        new HashMap<String, Object>(Map.of("name", shard.name(), "parents", shard.parents()));
+    shard.requires().ifPresent(labels -> item.put("requires", labels));
+    return item;
   }
 
   /** The cluster judges the list, even an empty one, so that its doctor can report it. */

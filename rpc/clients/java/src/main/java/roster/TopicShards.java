@@ -1,6 +1,7 @@
 package roster;
 
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -36,12 +37,14 @@ record TopicShards(Nodes nodes, String topic) {
     }
   }
 
-  /** The operation is "create" or "delete". */
-  void change(String operation, Collection<String> names) {
+  /** The operation is "create" or "delete". Each request also has the fields. */
+  void change(String operation, Collection<String> names, Map<String, Object> fields) {
     var all = List.copyOf(names);
     for (int start = 0; start < all.size(); start += NAMES_PER_REQUEST) {
       var batch = all.subList(start, Math.min(start + NAMES_PER_REQUEST, all.size()));
-      nodes.request("POST", path(), Map.of(operation, batch), 0, "created_count").bodyOrThrow();
+      var body = new HashMap<>(fields);
+      body.put(operation, batch);
+      nodes.request("POST", path(), body, 0, "created_count").bodyOrThrow();
     }
   }
 

@@ -1,132 +1,205 @@
 package roster;
 
+import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Queue;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
+import roster.Copy.Phase;
 
 /**
- * Prepares announced shards, and discards those that are not assigned. A shard's prepare and
- * discard never overlap with each other, its work or a hold. Callers hold the member's lock.
+ * Runs prepare for warm-ups and standbys, and discard for copies that the work does not get. A
+ * shard's prepare and discard never overlap. Nor do they overlap with its work or a hold, unless
+ * the work has cancelled a standby's load. Callers hold the member's lock.
  */
 final class Warmup {
+  private static final int MAX_DISCARD_THREADS = 16;
+  private static final long LOG_INTERVAL_MS = 10_000; // between two errors of a standby's loads
+
+  final Map<String, Copy> copies = new HashMap<>();
 
   private final Member member;
-  private final Map<String, Move> moves = new HashMap<>();
-
-  private static final class Move {
-    final IncomingShard shard;
-
-    /** Becomes true if the work takes over what was prepared, or false if it is to be discarded. */
-    final CompletableFuture<Boolean> isClaimed = new CompletableFuture<>();
-
-    volatile boolean isReady;
-
-    Move(IncomingShard shard) {
-      this.shard = shard;
-    }
-  }
+  private final Queue<Copy> discards = new ArrayDeque<>();
+  private Map<String, Object> announced = Map.of();
+  private int discardThreads;
+  private volatile long quietUntilMs;
 
   Warmup(Member member) {
     this.member = member;
   }
 
-  /** Cancels the moves that are no longer planned. */
-  void cancelUnplanned(Map<String, Object> announced, Set<String> assigned) {
-    for (var move : moves.values()) {
-      var id = move.shard.id();
-      if (announced.containsKey(id)) {
+  /** Cancels the loads and drops the copies that are no longer wanted. */
+  void update(Map<String, Object> announced, Map<String, Object> assigned, Set<String> listed) {
+    this.announced = announced;
+    for (var copy : copies.values()) {
+      var id = copy.shard.id();
+      copy.isReady &= announced.containsKey(id);
+      var entry = assigned.getOrDefault(id, announced.get(id));
+      if (copy.isClaimed) {
         continue;
       }
-      move.shard.isAnnounced = false;
-      if (!assigned.contains(id)) {
-        move.isClaimed.complete(false);
+      if (entry == null) {
+        if (!listed.contains(id)) {
+          drop(copy);
+        } else if (!copy.isDropped) {
+          copy.isAwaited = false; // A cancelled move's load goes on as a standby's.
+        }
+      } else if (new IncomingShard(id, entry).offset() < copy.offset) {
+        copy.isAwaited = true; // The group was rewound, so the work must not find it.
+        drop(copy);
+      } else if (assigned.containsKey(id)) {
+        copy.shard.isWanted = false;
       }
     }
   }
 
-  /** Begins to prepare the shards that are newly announced. */
-  void start(Map<String, Object> announced, StartBudget budget) {
+  boolean isAnnounced(String id) {
+    return announced.containsKey(id);
+  }
+
+  /** Begins to prepare the announced shards that have no copy. */
+  void start(StartBudget budget) {
     for (var entry : announced.entrySet()) {
       var id = entry.getKey();
-      // An earlier move or ownership must end first. The next response announces the shard again.
-      if (moves.containsKey(id) || member.ownedShard(id) != null) {
+      var copy = copies.get(id);
+      boolean needsLoad = copy == null || copy.phase == Phase.IDLE && !copy.isReadyForMove();
+      // An earlier load or ownership must end first. The next response announces the shard again.
+      if (!needsLoad || member.ownedShard(id) != null) {
         continue;
       }
       if (!budget.take()) {
         return;
       }
-      var move = new Move(new IncomingShard(id, entry.getValue()));
-      moves.put(id, move);
-      member.context.threads.spawn("prepare " + id, () -> run(move));
+      startLoad(new IncomingShard(id, entry.getValue()), true);
     }
+  }
+
+  void startLoad(IncomingShard shard, boolean isWarmup) {
+    var copy = copies.getOrDefault(shard.id(), new Copy());
+    member.context.threads.spawn("prepare " + shard.id(), () -> load(copy, shard, isWarmup));
+    copy.beginLoad(shard, isWarmup);
+    copies.put(shard.id(), copy);
   }
 
   /** Lists the prepared shards in a heartbeat. */
   void report(Map<String, Object> heartbeat) {
     var ready =
-        moves.values().stream()
-            .filter(move -> move.isReady && move.shard.isPending())
-            .map(move -> move.shard.id())
+        announced.keySet().stream()
+            .filter(id -> copies.containsKey(id) && copies.get(id).isReadyForMove())
             .toList();
     if (!ready.isEmpty()) {
       heartbeat.put("ready", ready);
     }
   }
 
-  /** Whether the shard has a warm-up that is not claimed or discarded yet. */
+  /** Whether the shard has a copy that is not claimed or discarded yet. */
   boolean isPending(String id) {
-    return moves.containsKey(id);
+    return copies.containsKey(id) && !copies.get(id).isClaimed;
   }
 
   /** Passes what was prepared to the work and the holds. Returns false if they must wait. */
   boolean claim(String id) {
-    var move = moves.get(id);
-    if (move == null) {
+    if (!isPending(id)) {
       return true;
     }
-    if (!move.isReady) {
+    var copy = copies.get(id);
+    if (copy.phase == Phase.IDLE) {
+      copies.remove(id);
+    } else if (copy.phase == Phase.LOADING && !copy.isAwaited) {
+      copy.isClaimed = true;
+      drop(copy);
+    } else {
       return false;
     }
-    // This fails if the move was cancelled before, and its discard is still running.
-    boolean isClaimed = move.isClaimed.complete(true);
-    if (isClaimed) {
-      moves.remove(id);
-    }
-    return isClaimed;
+    return true;
   }
 
-  /** Cancels all moves, and waits until they are discarded. */
+  /** Drops all copies, and waits until they are discarded. */
   void close() throws InterruptedException {
-    cancelUnplanned(Map.of(), Set.of());
-    while (!moves.isEmpty()) {
+    update(Map.of(), Map.of(), Set.of());
+    while (!copies.isEmpty()) {
       member.wait();
     }
   }
 
-  private void run(Move move) {
-    call("prepare", member.context.prepare, move.shard);
-    Thread.interrupted(); // An interrupt that prepare has left set would make discard fail.
-    move.isReady = true;
-    member.wakeup();
-    if (move.isClaimed.join()) {
-      return;
+  private void load(Copy copy, IncomingShard shard, boolean isWarmup) {
+    boolean hasSucceeded = false;
+    try {
+      if (member.context.prepare != null) {
+        member.context.prepare.run(shard);
+      }
+      hasSucceeded = true;
+    } catch (Throwable error) {
+      if (isWarmup || mayLog(shard)) {
+        member.context.events.warnNow("could not prepare " + shard.id(), error);
+      }
     }
-    call("discard", member.context.discard, move.shard);
     synchronized (member) {
-      moves.remove(move.shard.id());
+      copy.endLoad(hasSucceeded);
+      copy.isReady = isAnnounced(shard.id());
+      if (copy.isClaimed && !hasSucceeded) {
+        forget(copy); // There is no late result, and the earlier one is the work's.
+      } else if (copy.isDropped) {
+        drop(copy);
+      }
       member.wakeup();
-      member.notifyAll();
     }
   }
 
-  private void call(String name, Worker.WarmupStep step, IncomingShard shard) {
+  /** Thousands of a standby's loads may keep failing for one reason. */
+  private boolean mayLog(IncomingShard shard) {
+    if (!shard.isPending() || Clock.nowMs() < quietUntilMs) {
+      return false;
+    }
+    quietUntilMs = Clock.nowMs() + LOG_INTERVAL_MS;
+    return true;
+  }
+
+  private void drop(Copy copy) {
+    copy.isDropped = true;
+    copy.shard.isWanted = false;
+    if (copy.phase != Phase.IDLE) {
+      return;
+    }
+    if (discardThreads < MAX_DISCARD_THREADS) {
+      member.context.threads.spawn("discard", this::discardAll);
+      discardThreads++;
+    }
+    copy.phase = Phase.DISCARDING;
+    discards.add(copy);
+  }
+
+  private void discardAll() {
+    while (true) {
+      Copy copy;
+      synchronized (member) {
+        copy = discards.poll();
+        if (copy == null) {
+          discardThreads--;
+          return;
+        }
+      }
+      discard(copy.shard);
+      synchronized (member) {
+        forget(copy);
+      }
+    }
+  }
+
+  private void discard(IncomingShard shard) {
     try {
-      if (step != null) {
-        step.run(shard);
+      if (member.context.discard != null) {
+        member.context.discard.run(shard);
       }
     } catch (Throwable error) {
-      member.context.events.warnNow("could not %s %s".formatted(name, shard.id()), error);
+      member.context.events.warnNow("could not discard " + shard.id(), error);
     }
+    Thread.interrupted(); // An interrupt that it has left set would make the next one fail.
+  }
+
+  private void forget(Copy copy) {
+    copies.remove(copy.shard.id());
+    member.wakeup();
+    member.notifyAll();
   }
 }

@@ -56,11 +56,12 @@ public final class Worker implements Holder, AutoCloseable {
     void run(Shard shard) throws Exception;
   }
 
-  /** Loads or discards the state of a shard that is planned to move here. */
+  /** Loads or discards the state of a shard that may move here. */
   @FunctionalInterface
   public interface WarmupStep {
     /**
-     * Runs in a thread of its own, and never overlaps with the shard's work or holds here.
+     * Runs in a thread of the library. It never overlaps with the shard's work or holds here, with
+     * one exception: the work does not wait for a standby's load, whose late result is discarded.
      *
      * @throws Exception any failure, which is logged and does not prevent the move
      */
@@ -416,6 +417,25 @@ public final class Worker implements Holder, AutoCloseable {
       return joinField("rack", rack);
     }
 
+    /** Like {@link #labels(Collection)}. */
+    public Builder labels(String... labels) {
+      return labels(List.of(labels));
+    }
+
+    /**
+     * Sets what the worker has, such as {@code gpu} or {@code region=eu}. It gets only shards whose
+     * requirements are among these labels. {@link #rack} adds the label {@code rack=}.
+     *
+     * @throws IllegalArgumentException if a label is invalid
+     */
+    public Builder labels(Collection<String> labels) {
+      if (labels.isEmpty()) {
+        joinFields.remove("labels"); // Older nodes reject the field.
+        return this;
+      }
+      return joinField("labels", Labels.checked(labels));
+    }
+
     /** Sets the relative capacity for load. The default is 1; with 0 it gets only pinned shards. */
     public Builder capacity(int capacity) {
       if (capacity < 0) {
@@ -470,6 +490,9 @@ public final class Worker implements Holder, AutoCloseable {
     /**
      * Sets what loads a shard's state before it moves here. A shard without a live owner is
      * assigned without this step.
+     *
+     * <p>In a group with standbys, it also loads copies of other workers' shards. It is then called
+     * again after an error, and to replace a copy with a newer one.
      */
     public Builder prepare(WarmupStep step) {
       prepare = Objects.requireNonNull(step);
@@ -482,7 +505,7 @@ public final class Worker implements Holder, AutoCloseable {
       return this;
     }
 
-    /** Sets what follows {@link #prepare} if the shard is not assigned after all. */
+    /** Sets what follows the last {@link #prepare} if the work does not get its result. */
     public Builder discard(WarmupStep step) {
       discard = Objects.requireNonNull(step);
       return this;
@@ -497,6 +520,13 @@ public final class Worker implements Holder, AutoCloseable {
     public Builder syncShards(String topic, Duration interval, ShardLister<String, ?> lister) {
       Objects.requireNonNull(lister, "lister");
       return addSync(topic, interval, sync -> sync.syncNames(lister));
+    }
+
+    /** Like {@link #syncShards}, but calls {@link Client#syncNamedShards}. */
+    public Builder syncNamedShards(
+        String topic, Duration interval, ShardLister<NamedShard, ?> lister) {
+      Objects.requireNonNull(lister, "lister");
+      return addSync(topic, interval, sync -> sync.syncNamed(lister));
     }
 
     /** Like {@link #syncShards}, but calls {@link Client#syncStreamShards}. */

@@ -74,6 +74,7 @@ public final class RosterAutoConfiguration {
     ifSet(worker.name(), builder::name);
     ifSet(worker.address(), builder::address);
     ifSet(worker.rack(), builder::rack);
+    ifSet(worker.labels(), builder::labels);
     ifSet(worker.capacity(), builder::capacity);
     ifSet(worker.startFrom(), builder::startFrom);
     ifSet(worker.sessionTimeout(), builder::sessionTimeout);

@@ -54,6 +54,7 @@ public record RosterProperties(
    * @param name Identity that outlasts restarts. A new worker fences the old one of its name.
    * @param address Address that others get when they look up the owner of a shard.
    * @param rack Rack or zone in which the worker runs.
+   * @param labels What the worker has, such as gpu or region=eu. Shards can require labels.
    * @param capacity Relative capacity for load, 1 by default. With 0, only pinned shards come here.
    * @param startFrom Where the group starts in a new topic, at the earliest offset by default.
    * @param sessionTimeout How long a silent worker keeps its shards, 10 seconds by default.
@@ -71,6 +72,7 @@ public record RosterProperties(
       String name,
       String address,
       String rack,
+      List<String> labels,
       Integer capacity,
       StartFrom startFrom,
       Duration sessionTimeout,
