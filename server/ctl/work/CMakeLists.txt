@@ -5,6 +5,7 @@ add_library(ctlwork STATIC
     backoff.c
     children.c
     command.c
+    copies.c
     cron.c
     cron_job.c
     cron_parse.c
@@ -25,6 +26,7 @@ add_library(ctlwork STATIC
     shim_program.c
     signals.c
     stall.c
+    standby.c
     stats.c
     task.c
     transport.c

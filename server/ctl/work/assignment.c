@@ -52,7 +52,7 @@ static bool is_to_release(const struct work_task *task)
 
 static enum assignment_urgency urgency_of(const struct worker *worker, const struct work_task *task)
 {
-    if (task->is_warmup) {
+    if (task->kind != TASK_WORK) {
         bool has_unsent_end = task_is_over(task) && !task->is_end_sent;
         return has_unsent_end ? ASSIGNMENT_URGENT : ASSIGNMENT_UNCHANGED;
     }
@@ -77,6 +77,10 @@ static enum assignment_urgency urgency_of(const struct worker *worker, const str
 
 enum assignment_urgency assignment_urgency(const struct worker *worker)
 {
+    /* As a long poll, this report could be superseded, and then arrive after a later change. */
+    if (json_object_size(worker->standby.unacked) > 0) {
+        return ASSIGNMENT_URGENT;
+    }
     enum assignment_urgency highest = ASSIGNMENT_UNCHANGED;
     for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         enum assignment_urgency urgency = urgency_of(worker, task);
@@ -176,7 +180,7 @@ static void report_stall(const struct work_task *task, json_t *heartbeat)
 static size_t report_warmup(struct work_task *task, json_t *heartbeat)
 {
     task->is_end_sent = task_is_over(task);
-    if (!task->is_ready || task->is_revoked) {
+    if (task->kind != TASK_WARMUP || !task->is_ready || task->is_revoked) {
         return 0;
     }
     if (json_object_get(heartbeat, "ready") == NULL) {
@@ -204,7 +208,7 @@ void assignment_report(struct worker *worker, json_t *heartbeat)
         }
 
         task->sent = task->reported;
-        if (task->is_warmup) {
+        if (task->kind != TASK_WORK) {
             bytes += report_warmup(task, heartbeat);
         } else {
             bytes += report(task, heartbeat);
@@ -322,10 +326,7 @@ static struct work_task *add_task(struct worker *worker,
         return NULL;
     }
     json_object_set_new(busy, shard, json_true());
-    struct work_task *task = task_new(worker, shard, epoch);
-    task->next = worker->tasks;
-    worker->tasks = task;
-    return task;
+    return task_add(worker, shard, epoch);
 }
 
 /* A shard must be released even if this worker never saw its assignment. */
@@ -357,16 +358,19 @@ static void add_assigned(struct worker *worker, json_t *busy)
     }
 }
 
-static void add_warmups(struct worker *worker, json_t *busy, json_t *prepare)
+static void add_loads(struct worker *worker, json_t *busy, json_t *positions, enum task_kind kind)
 {
     const char *shard;
     json_t *entry;
-    json_object_foreach(prepare, shard, entry)
+    json_object_foreach(positions, shard, entry)
     {
         struct work_task *task = add_task(worker, busy, shard, 0);
         if (task != NULL) {
             const json_t *address = json_object_get(entry, "address");
-            task->is_warmup = true;
+            struct copy copy;
+            copies_find(&worker->copies, shard, &copy);
+            task->kind = kind;
+            task->is_ready = kind == TASK_WARMUP && copy.is_loaded;
             buf_append(&task->owner_address, json_string_value(address),
                        json_string_length(address));
             load_offset(task, entry);
@@ -381,13 +385,15 @@ static void add_tasks(struct worker *worker, json_t *busy, json_t *response)
     if (worker->is_stopping) {
         return;
     }
+    copies_update(worker, busy, json_object_get(response, "prepare"));
     add_assigned(worker, busy);
     if (worker->options.prepare != NULL) {
-        add_warmups(worker, busy, json_object_get(response, "prepare"));
+        add_loads(worker, busy, json_object_get(response, "prepare"), TASK_WARMUP);
+        add_loads(worker, busy, json_object_get(response, "standby_positions"), TASK_STANDBY);
     }
 }
 
-/* These two return whether the task remains. */
+/* These three return whether the task remains. */
 static bool update_warmup(struct work_task *task, const json_t *response)
 {
     task_renew(task); /* it owns nothing, so any lease will do */
@@ -395,10 +401,35 @@ static bool update_warmup(struct work_task *task, const json_t *response)
     return !task->is_revoked || !task_is_over(task);
 }
 
+static bool update_standby(struct work_task *task, const json_t *response)
+{
+    const struct worker *worker = task->worker;
+    struct copy copy;
+    copies_find(&worker->copies, task->shard, &copy);
+    bool is_announced = json_object_get(json_object_get(response, "prepare"), task->shard) != NULL;
+    bool is_taken_over = json_object_get(worker->assignment, task->shard) != NULL;
+    task_renew(task);
+    if (is_taken_over || (is_announced && copy.is_loaded)) {
+        /* Neither the work nor a move that has a copy waits for this load. */
+        task->is_revoked = true;
+        task_kill(task, clock_boottime_ms());
+    } else if (!is_announced && !standby_is_listed(&worker->standby, task->shard)) {
+        task->is_revoked = true;
+    }
+    return !task_is_over(task);
+}
+
 static bool update_task(struct work_task *task, const json_t *response)
 {
-    if (task->is_warmup) {
-        return update_warmup(task, response);
+    switch (task->kind) {
+        case TASK_WARMUP:
+            return update_warmup(task, response);
+        case TASK_STANDBY:
+            return update_standby(task, response);
+        case TASK_DISCARD:
+            return !task_is_over(task);
+        case TASK_WORK:
+            break;
     }
 
     bool is_rejected = commit_error(task, response) != NULL;
@@ -447,6 +478,7 @@ void assignment_apply(struct worker *worker, json_t *response)
         json_decref(worker->assignment);
         worker->assignment = json_incref(json_object_get(response, "shards"));
     }
+    standby_receive(&worker->standby, response);
 
     /* The old tasks come first: one that ends makes room for its shard's next task. */
     struct work_task **at = &worker->tasks;

@@ -132,7 +132,7 @@ void environment_init(struct environment *environment,
     if (options->schedule == NULL) {
         set_stream_position(own, position);
     }
-    if (task->is_warmup) {
+    if (task->kind != TASK_WORK) {
         own[OWNER_ADDRESS] = span_entry(names[OWNER_ADDRESS], buf_span(&task->owner_address));
     } else {
         own[OWNER_EPOCH] = number_entry(names[OWNER_EPOCH], task->owner_epoch);

@@ -203,6 +203,7 @@ static int64_t tick_shutdown(struct worker *worker, int64_t now_ms)
 static void close_worker(struct worker *worker)
 {
     member_close(worker);
+    copies_close(&worker->copies);
     json_decref(worker->former_cluster);
     transport_free(worker->transport);
     probe_port_free(worker->probe_port);
@@ -230,6 +231,7 @@ static loop_step *const steps[] = {
     end_orphans,   /* may end a command, whose task then sees that */
     tick_drain,    /* may begin the shutdown, which stops the tasks */
     tick_runs,     /* may stop them too */
+    copies_tick,   /* may add tasks */
     tick_tasks,    /* before the heartbeat, which carries their reports */
     tick_watchdog, /* before the heartbeat with which its member joins */
     member_tick,   /* sends the heartbeat */
@@ -277,6 +279,7 @@ static void open_worker(struct worker *worker)
         &worker->loop, &worker->options.nodes,
         max(TIMEOUT_MIN_MS, min(worker->options.session_timeout_ms / 10, TIMEOUT_MAX_MS)));
     watchdog_init(&worker->watchdog);
+    copies_init(&worker->copies);
     member_init(worker);
     output_init(&worker->outputs[WORKER_STDOUT], STDOUT_FILENO);
     output_init(&worker->outputs[WORKER_STDERR], STDERR_FILENO);

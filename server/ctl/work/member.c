@@ -57,6 +57,7 @@ void member_init(struct worker *worker)
 void member_close(struct worker *worker)
 {
     assignment_clear(worker);
+    standby_close(&worker->standby);
     watchdog_stop(&worker->watchdog);
     worker->lease = (struct lease){0};
     worker->is_disconnected = false;
@@ -294,14 +295,19 @@ static void set_if_given(json_t *body, const char *name, const char *option)
     }
 }
 
+static json_t *array_of(const char *const *texts, size_t count)
+{
+    json_t *array = json_array();
+    for (size_t i = 0; i < count; i++) {
+        json_array_append_new(array, json_string(texts[i]));
+    }
+    return array;
+}
+
 /* The fields that only a heartbeat with version 0 has. */
 static json_t *join_request(const struct worker *worker)
 {
     const struct options *options = &worker->options;
-    json_t *topics = json_array();
-    for (size_t i = 0; i < options->topics_count; i++) {
-        json_array_append_new(topics, json_string(options->topics[i]));
-    }
 
     /* A release may have to wait for a cron run, then for the command to stop, and then for a
      * heartbeat to get through. */
@@ -310,13 +316,16 @@ static json_t *join_request(const struct worker *worker)
     char host[HOST_NAME_MAX + 1] = "";
     gethostname(host, sizeof host - 1);
     json_t *body = json_object();
-    json_object_set_new(body, "topics", topics);
+    json_object_set_new(body, "topics", array_of(options->topics, options->topics_count));
     json_object_set_new(body, "session_timeout_ms", json_integer(options->session_timeout_ms));
     json_object_set_new(body, "release_timeout_ms", json_integer(release_timeout_ms));
     json_object_set_new(body, "capacity", json_integer(options->capacity));
     set_if_given(body, "address", options->address);
     set_if_given(body, "name", options->name);
     set_if_given(body, "rack", options->rack);
+    if (options->labels_count > 0) { /* older nodes reject the field */
+        json_object_set_new(body, "labels", array_of(options->labels, options->labels_count));
+    }
     set_if_given(body, "start_from", options->start_from);
     json_object_set_new(body, "process", json_sprintf("%s:%d", host, (int)getpid()));
     if (options->prepare != NULL) {
@@ -374,6 +383,7 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
         json_object_set_new(body, "draining", json_true());
     }
     assignment_report(worker, body);
+    standby_report(worker, body, now_ms);
 
     member->sent_ms = now_ms; /* the lease will count from here */
     struct transport_request request = {.method = "PUT",
@@ -398,7 +408,10 @@ static bool can_leave(const struct worker *worker)
             return false;
         }
     }
-    return is_fenced || worker->is_stopping;
+    if (worker->is_stopping) {
+        return json_object_size(worker->copies.by_shard) == 0; /* see copies_tick() */
+    }
+    return is_fenced;
 }
 
 int64_t member_tick(struct worker *worker, int64_t now_ms)

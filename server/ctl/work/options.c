@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/core/state/topic/label_list.h"
 #include "server/ctl/cli/duration.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/credentials.h"
@@ -88,6 +89,25 @@ static const char *parse_topic(struct options *options)
     return parse_text(&options->topics[options->topics_count++]);
 }
 
+static const char *parse_label(struct options *options)
+{
+    struct span label = span_from_cstr(optarg);
+    if (!label_is_legal(label)) {
+        return "must be " LABEL_FORM;
+    }
+    if (label_is_rack(label)) {
+        return "this label comes from --rack; use that instead";
+    }
+    size_t list_bytes = label.len;
+    for (size_t i = 0; i < options->labels_count; i++) {
+        list_bytes += strlen(options->labels[i]) + 1;
+    }
+    if (options->labels_count == OPTIONS_LABELS_MAX || list_bytes > LIMIT_LABEL_LIST_BYTES) {
+        return "a worker can have at most 64 labels, of 1024 bytes in all";
+    }
+    return parse_text(&options->labels[options->labels_count++]);
+}
+
 static const char *parse_single(struct options *options)
 {
     if (strlen(optarg) > OPTIONS_SINGLE_BYTES_MAX) {
@@ -100,6 +120,24 @@ static const char *parse_kill_mode(struct options *options)
 {
     options->kill_mode = is("mixed") ? SHIM_KILL_MIXED : SHIM_KILL_CONTROL_GROUP;
     return is("control-group") || is("mixed") ? NULL : "must be control-group or mixed";
+}
+
+static const char *parse_cron(struct options *options)
+{
+    options->schedule = optarg;
+    return cron_parse(&options->cron, optarg);
+}
+
+static const char *parse_interrupted(struct options *options)
+{
+    options->repeats_interrupted = is("repeat");
+    return is("skip") || is("repeat") ? NULL : "must be skip or repeat";
+}
+
+static const char *parse_start_from(struct options *options)
+{
+    options->start_from = optarg;
+    return is("earliest") || is("latest") ? NULL : "must be earliest or latest";
 }
 
 static const char *parse_option(struct options *options, int option)
@@ -115,13 +153,11 @@ static const char *parse_option(struct options *options, int option)
         case OPTIONS_KEY_SINGLE:
             return parse_single(options);
         case OPTIONS_KEY_CRON:
-            options->schedule = optarg;
-            return cron_parse(&options->cron, optarg);
+            return parse_cron(options);
         case OPTIONS_KEY_MISSED:
             return parse_missed(options);
         case OPTIONS_KEY_INTERRUPTED:
-            options->repeats_interrupted = is("repeat");
-            return is("skip") || is("repeat") ? NULL : "must be skip or repeat";
+            return parse_interrupted(options);
         case OPTIONS_KEY_ADDRESS:
             return parse_text(&options->address);
         case OPTIONS_KEY_NAME:
@@ -134,13 +170,16 @@ static const char *parse_option(struct options *options, int option)
             return duration_parse(optarg, 0, DAY_MS, &options->drain_timeout_ms);
         case OPTIONS_KEY_PREPARE:
             return parse_text(&options->prepare);
+        case OPTIONS_KEY_DISCARD:
+            return parse_text(&options->discard);
         case OPTIONS_KEY_PREPARE_TIMEOUT:
             return duration_parse(optarg, 1, DAY_MS, &options->prepare_timeout_ms);
         case OPTIONS_KEY_RACK:
             return parse_text(&options->rack);
+        case OPTIONS_KEY_LABEL:
+            return parse_label(options);
         case OPTIONS_KEY_START_FROM:
-            options->start_from = optarg;
-            return is("earliest") || is("latest") ? NULL : "must be earliest or latest";
+            return parse_start_from(options);
         case OPTIONS_KEY_STOP_TIMEOUT:
             options->has_stop_timeout = true;
             return duration_parse(optarg, 0, DAY_MS, &options->stop_timeout_ms);
@@ -193,6 +232,9 @@ static const char *complete(struct options *options)
     }
     if (options->prepare == NULL && options->prepare_timeout_ms > 0) {
         return "--prepare-timeout requires --prepare";
+    }
+    if (options->prepare == NULL && options->discard != NULL) {
+        return "--discard requires --prepare";
     }
     if (options->prepare != NULL && options->prepare_timeout_ms == 0) {
         options->prepare_timeout_ms = PREPARE_MS;

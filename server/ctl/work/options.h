@@ -11,6 +11,7 @@
 #include "server/ctl/work/shim.h"
 
 enum { OPTIONS_PORT = 9095, OPTIONS_TOPICS_MAX = 256, OPTIONS_SINGLE_BYTES_MAX = 242 };
+enum { OPTIONS_LABELS_MAX = 64 };
 
 /* What getopt_long() returns for each long option. The values are above those of letters. */
 enum options_key {
@@ -32,6 +33,8 @@ struct options {
     const char *name;
     const char *address;
     const char *rack;
+    const char *labels[OPTIONS_LABELS_MAX];
+    size_t labels_count;
     const char *start_from;
     char **argv;                     /* the command; ends with NULL */
     struct endpoint metrics_address; /* port 0: none */
@@ -39,6 +42,7 @@ struct options {
     int64_t restart_timeout_ms;
     int64_t drain_timeout_ms;
     const char *prepare;        /* a shell command */
+    const char *discard;        /* likewise */
     int64_t prepare_timeout_ms; /* 0 without --prepare */
     int64_t stop_timeout_ms;
     bool has_stop_timeout; /* it is not the default */

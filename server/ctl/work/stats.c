@@ -44,7 +44,7 @@ void stats_write_metrics(const struct worker *worker, struct buf *text)
     for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         /* The worker does not hold a warm-up's shard yet. A warm-up cannot stall either, since it
          * neither reports nor runs on a schedule. */
-        if (task->is_warmup) {
+        if (task->kind != TASK_WORK) {
             continue;
         }
         shards++;

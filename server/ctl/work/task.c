@@ -28,10 +28,11 @@ enum { HEALTHY_MS = 60000, HEALTHY_WITH_PROGRESS_MS = 5000 };
 
 static struct log_rate warning_rate;
 
-struct work_task *task_new(struct worker *worker, const char *shard, int64_t owner_epoch)
+struct work_task *task_add(struct worker *worker, const char *shard, int64_t owner_epoch)
 {
     struct work_task *task = memory_alloc(sizeof *task);
     *task = (struct work_task){
+        .next = worker->tasks,
         .worker = worker,
         .shard = memory_strdup(shard),
         .owner_epoch = owner_epoch,
@@ -43,6 +44,7 @@ struct work_task *task_new(struct worker *worker, const char *shard, int64_t own
         .restarts = {.first_ms = RESTART_FIRST_MS,
                      .max_ms = worker->options.restart_backoff_max_ms},
     };
+    worker->tasks = task;
     return task;
 }
 
@@ -288,7 +290,8 @@ static bool handle_control(struct work_task *task, struct span line, enum line_p
 static void on_line(void *ctx, int fd, struct span line, enum line_part part)
 {
     struct work_task *task = ctx;
-    bool may_be_control = fd == STDOUT_FILENO && part != LINE_LATER_PIECE && !task->is_warmup;
+    bool may_be_control =
+        fd == STDOUT_FILENO && part != LINE_LATER_PIECE && task->kind == TASK_WORK;
     if (may_be_control) {
         if (handle_control(task, line, part)) {
             return;
@@ -327,19 +330,35 @@ static void describe_status(int status, char *text, size_t size)
     }
 }
 
-static void on_warmup_end(void *ctx, struct shim_report report)
+static void on_prepare_end(void *ctx, struct shim_report report)
 {
     struct work_task *task = ctx;
     int status = report.status;
     char how[24];
     describe_status(status, how, sizeof how);
     task->is_ready = !is_stopped(task, clock_boottime_ms());
-    if (task->is_ready) {
+    copies_note_run(task, task->is_ready && status == 0);
+    if (!task->is_ready) {
+        log_event(LOG_LEVEL_INFO, "prepare_stopped shard=%s %s", task->shard, how);
+    } else if (status != 0 && task->kind == TASK_STANDBY) {
+        static struct log_rate rate; /* thousands may keep failing for one reason */
+        log_limited(&rate, LOG_LEVEL_WARN, "prepare_failed shard=%s %s", task->shard, how);
+    } else {
         log_event(status == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "prepared shard=%s %s",
                   task->shard, how);
-    } else {
-        log_event(LOG_LEVEL_INFO, "prepare_stopped shard=%s %s", task->shard, how);
     }
+    task->command = NULL;
+    task->state = TASK_IDLE;
+}
+
+static void on_discard_end(void *ctx, struct shim_report report)
+{
+    struct work_task *task = ctx;
+    char how[24];
+    describe_status(report.status, how, sizeof how);
+    log_event(report.status == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "discarded shard=%s %s",
+              task->shard, how);
+    task->is_ready = true;
     task->command = NULL;
     task->state = TASK_IDLE;
 }
@@ -516,6 +535,15 @@ void task_stop(struct work_task *task, int64_t now_ms)
     }
 }
 
+void task_kill(struct work_task *task, int64_t now_ms)
+{
+    if (task->state != TASK_IDLE) {
+        task->state = TASK_STOPPING;
+        task->stop_kill_at_ms = now_ms;
+        send_deadlines(task);
+    }
+}
+
 void task_renew(struct work_task *task)
 {
     struct lease old = task->lease;
@@ -533,7 +561,7 @@ void task_renew(struct work_task *task)
 bool task_forward_signal(struct work_task *task, int number)
 {
     /* The signal would end the shell of --prepare, and any exit of that means ready. */
-    if (task->command == NULL || task->is_warmup) {
+    if (task->command == NULL || task->kind != TASK_WORK) {
         return false;
     }
     command_signal(task->command, number);
@@ -546,8 +574,9 @@ static struct work_command *spawn(struct work_task *task, int *error)
     struct worker *worker = task->worker;
     struct environment environment;
     environment_init(&environment, &worker->options, task);
-    char *prepare_argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"},
-                            (char *)(uintptr_t)worker->options.prepare, NULL};
+    bool is_discard = task->kind == TASK_DISCARD;
+    const char *script = is_discard ? worker->options.discard : worker->options.prepare;
+    char *shell_argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char *)(uintptr_t)script, NULL};
     struct command_spec spec = {
         .argv = worker->options.argv,
         .env = environment.entries,
@@ -558,9 +587,9 @@ static struct work_command *spawn(struct work_task *task, int *error)
         .line = on_line,
         .end = on_end,
     };
-    if (task->is_warmup) {
-        spec.argv = prepare_argv;
-        spec.end = on_warmup_end;
+    if (task->kind != TASK_WORK) {
+        spec.argv = shell_argv;
+        spec.end = is_discard ? on_discard_end : on_prepare_end;
     }
 
     struct shim_deadlines deadlines = deadlines_of(task);
@@ -572,7 +601,7 @@ static struct work_command *spawn(struct work_task *task, int *error)
 static void handle_start_failure(struct work_task *task, int error, int64_t now_ms)
 {
     failures_add(&task->failures, uv_strerror(error));
-    if (!task->is_warmup) {
+    if (task->kind == TASK_WORK) {
         task->worker->stats.failures++;
     }
     task->may_finish = false; /* a release must not wait for a run that cannot start */
@@ -600,7 +629,9 @@ static void start(struct work_task *task, int64_t now_ms)
     }
 
     task->state = TASK_RUNNING;
-    if (task->is_warmup) {
+    if (task->kind == TASK_DISCARD) {
+        log_event(LOG_LEVEL_INFO, "discarding shard=%s", task->shard);
+    } else if (task->kind != TASK_WORK) {
         log_event(LOG_LEVEL_INFO, "preparing shard=%s offset=%lld", task->shard,
                   (long long)task->offset);
     } else {
@@ -618,6 +649,9 @@ static bool is_wanted(const struct work_task *task)
 {
     if (task->is_ready || task->is_at_end) {
         return false;
+    }
+    if (task->kind == TASK_DISCARD) {
+        return true;
     }
     bool finishes_cron_run = task->may_finish && task->has_run;
     if (task->worker->is_stopping) {
@@ -643,13 +677,19 @@ static void repeat_before_leaving(struct work_task *task)
 static int64_t tick_idle(struct work_task *task, int64_t now_ms)
 {
     repeat_before_leaving(task);
+    if (task->kind == TASK_DISCARD) {
+        /* It owns nothing, and must also run in a shutdown without a leader. */
+        const struct options *options = &task->worker->options;
+        task->lease.term_at_ms = now_ms + options->prepare_timeout_ms;
+        task->lease.kill_at_ms = task->lease.term_at_ms + options->stop_timeout_ms;
+    }
     if (!is_wanted(task) || !lease_is_valid(&task->lease, now_ms)) {
         return INT64_MAX;
     }
     if (now_ms < task->restart_at_ms) {
         return task->restart_at_ms;
     }
-    bool is_scheduled = task->worker->options.schedule != NULL && !task->is_warmup;
+    bool is_scheduled = task->worker->options.schedule != NULL && task->kind == TASK_WORK;
     if (is_scheduled) {
         int64_t wait_ms = cron_job_wait_ms(task, clock_wall_ms());
         if (wait_ms != 0) {
@@ -667,7 +707,7 @@ static int64_t tick_idle(struct work_task *task, int64_t now_ms)
 /* Returns when to call it again. */
 static int64_t check_health(struct work_task *task, int64_t now_ms)
 {
-    if (task->is_warmup) {
+    if (task->kind != TASK_WORK) {
         return INT64_MAX;
     }
     if (task->worker->options.schedule != NULL) {

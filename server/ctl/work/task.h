@@ -11,8 +11,8 @@
  * finish with the last offset. The leader then revokes the shard, or rejects, which restarts the
  * command. The line is ignored if the command has already been told to stop.
  *
- * A warm-up task runs the --prepare command once, for a shard that another member still owns. A
- * shard has at most one task, so its warm-up and its work never overlap. */
+ * The other kinds of task run --prepare or --discard once, for a shard that this member does not
+ * work on. A shard has at most one task that is not over, so its commands never overlap. */
 #ifndef CTL_WORK_TASK_H
 #define CTL_WORK_TASK_H
 
@@ -33,6 +33,13 @@ enum task_state {
     TASK_IDLE,     /* starts the command at restart_at_ms, if assigned and the lease is valid */
     TASK_RUNNING,  /* the command runs */
     TASK_STOPPING, /* the command has been signalled to stop */
+};
+
+enum task_kind {
+    TASK_WORK,
+    TASK_WARMUP,  /* --prepare, for a move that waits for it */
+    TASK_STANDBY, /* --prepare, for which nothing waits */
+    TASK_DISCARD,
 };
 
 struct work_task {
@@ -61,9 +68,9 @@ struct work_task {
     uint64_t saved;
     int64_t lower_offset; /* the last report, if it is below [offset] and unsent; otherwise -1 */
 
-    bool is_warmup;
-    bool is_ready;    /* the warm-up has ended by itself */
-    bool is_end_sent; /* a heartbeat was sent after the warm-up's end */
+    enum task_kind kind;
+    bool is_ready;    /* a task of another kind than TASK_WORK has done its job */
+    bool is_end_sent; /* a heartbeat was sent after the end of such a task */
     struct buf owner_address;
 
     struct work_command *command;
@@ -82,8 +89,8 @@ struct work_task {
     struct backoff restarts;
 };
 
-/* The task begins with the member's lease. */
-struct work_task *task_new(struct worker *worker, const char *shard, int64_t owner_epoch);
+/* Adds a task to the worker's list. It begins with the member's lease. */
+struct work_task *task_add(struct worker *worker, const char *shard, int64_t owner_epoch);
 /* No command may be running. */
 void task_free(struct work_task *task);
 
@@ -103,6 +110,9 @@ void task_renew(struct work_task *task);
 
 /* Asks a running command to stop. It is killed after --stop-timeout at the latest. */
 void task_stop(struct work_task *task, int64_t now_ms);
+
+/* Like task_stop(), without a grace period. */
+void task_kill(struct work_task *task, int64_t now_ms);
 
 /* Sends a signal to the main process of the task's command. Returns false if none runs. */
 bool task_forward_signal(struct work_task *task, int number);

@@ -7,11 +7,13 @@
 #include <sys/resource.h>
 #include <uv.h>
 
+#include "server/ctl/work/copies.h"
 #include "server/ctl/work/lease.h"
 #include "server/ctl/work/member.h"
 #include "server/ctl/work/options.h"
 #include "server/ctl/work/output.h"
 #include "server/ctl/work/probe_port.h"
+#include "server/ctl/work/standby.h"
 #include "server/ctl/work/stats.h"
 #include "server/ctl/work/task.h"
 #include "server/ctl/work/transport.h"
@@ -39,6 +41,8 @@ struct worker {
     json_t *assignment;                    /* "shards" of the last response */
     json_t *former_cluster;                /* the last "cluster" that had offsets; NULL: none */
     struct work_task *tasks;
+    struct copies copies;
+    struct standby standby;
     bool has_ever_joined;       /* a heartbeat was accepted */
     bool is_stopping;           /* graceful shutdown has begun */
     bool is_over;               /* the loop ends */

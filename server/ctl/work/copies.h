@@ -1,0 +1,41 @@
+/* A *copy* is what the runs of --prepare have left for one shard. Each run replaces that of the one
+ * before. In the end the shard's command gets it, or --discard runs. An idle copy has no task. */
+#ifndef SERVER_CTL_WORK_COPIES_H
+#define SERVER_CTL_WORK_COPIES_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+struct worker;
+struct work_task;
+
+struct copy {
+    int64_t offset;   /* the highest that it may contain */
+    int64_t ended_ms; /* when the last run ended */
+    int64_t failures; /* consecutive ones */
+    double spread;    /* of the refresh, so that copies that were loaded together drift apart */
+    bool is_loaded;   /* some run has succeeded */
+};
+
+struct copies {
+    json_t *by_shard; /* each value is a string with the bytes of a struct copy */
+    json_t *unwanted; /* the shards whose copies wait for their turn to be discarded */
+};
+
+void copies_init(struct copies *copies);
+void copies_close(struct copies *copies);
+
+/* Returns false if the shard has no copy. [*copy] is then all zero. */
+bool copies_find(const struct copies *copies, const char *shard, struct copy *copy);
+
+/* Call it when the task's run of --prepare has ended, for whatever reason. */
+void copies_note_run(const struct work_task *task, bool has_succeeded);
+
+/* Decides about the copies of the shards that are not in [busy], which has those with a task. It
+ * hands over those of assigned shards, and adds the shards whose work must wait for a discard. */
+void copies_update(struct worker *worker, json_t *busy, const json_t *prepare);
+
+/* Starts the discards that are due. Returns when to call it again. */
+int64_t copies_tick(struct worker *worker, int64_t now_ms);
+
+#endif
