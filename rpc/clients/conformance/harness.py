@@ -27,6 +27,10 @@ class UnexpectedExit(Violation):
     """A worker with a short session has exited, which is correct if the machine stalled."""
 
 
+class Stalled(Exception):
+    """The suite has measured a delay that explains the failure, so the scenario shows nothing."""
+
+
 class Unsupported(Exception):
     """This machine, or this kind of program, cannot run the scenario."""
 

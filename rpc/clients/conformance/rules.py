@@ -59,6 +59,8 @@ RULES = {
     "or when the lease has expired.",
     "prepare": "Load each shard of `prepare`, then name it in `ready`, also after an error. Start "
     "its work only after that. Discard it if it is neither in `prepare` nor assigned.",
+    "standby": "Keep a copy of each listed shard, and report changes in `standby_ready`. Retry "
+    "and refresh its load, for which no work waits. Hand the copy to the work, or discard it once.",
     "watchdog": "Another process kills a worker that still works on a shard when that shard's "
     "lease ends, and no other. It sends DELETE with the cause when the worker is gone.",
     "children": "After a crash or a kill, the processes that the work has started end before the "

@@ -1,0 +1,203 @@
+"""The scenarios of the rule "standby". The proxy plays the node's part, and lists any shards."""
+
+import json
+import threading
+from collections.abc import Iterable
+
+from harness import TOPIC, Harness, Worker
+from proxy import Request, Response
+from rules import Violation
+from scenarios import ROUNDS, scenario
+
+MANY = 200  # more than a client may load at once
+
+
+def ids(names: Iterable[str]) -> list[str]:
+    return [f"{TOPIC}/{name}" for name in names]
+
+
+class ListingNode:
+    def __init__(self) -> None:
+        self.lock = threading.Lock()  # `ready` belongs to the version in `standby`.
+        self.standby: dict = {}
+        self.listed: list[str] = []
+        self.ready: dict[str, bool] = {}
+        self.announced: list[str] = []
+        self.offsets: dict[str, int] = {}
+        self.loses_report = False
+
+    def send(self, names: Iterable[str] | None, refresh_ms: int = 0) -> None:
+        """Without names it acts like a new leader, which has to learn the list."""
+        standby = {"version": self.standby.get("version", 0) + 1, "refresh_ms": refresh_ms}
+        if names is not None:
+            standby["shards"] = self.listed = ids(names)
+        with self.lock:
+            self.standby, self.ready = standby, {}
+
+    def positions(self, shards: Iterable[str]) -> dict:
+        return {shard: {"offset": self.offsets.get(shard, 0), "text": ""} for shard in shards}
+
+    def __call__(self, call: Request) -> Response | None:
+        heartbeat = call.heartbeat
+        if not heartbeat:
+            return call.forward()
+        if self.loses_report and heartbeat.get("standby_ready"):
+            self.loses_report = False
+            return None
+        with self.lock:
+            if heartbeat.get("standby_version") == self.standby.get("version"):
+                self.ready.update(call.field("standby_ready"))
+        content = {k: v for k, v in json.loads(call.content).items() if "standby" not in k}
+        if heartbeat.get("standby_fetch"):
+            content["wait_ms"] = 0
+        call.content = json.dumps(content)
+        response: Response = call.forward()
+
+        standby = self.standby
+        if heartbeat.get("standby_version") != standby.get("version"):
+            response.body["standby"] = standby
+        fetched = [shard for shard in heartbeat.get("standby_fetch", ()) if shard in self.listed]
+        response.body["standby_positions"] = self.positions(fetched)
+        response.body["prepare"] = self.positions(self.announced)
+        return response
+
+
+class Scene:
+    """A worker with four shards of its own, behind a ListingNode."""
+
+    def __init__(self, harness: Harness, mode: str = "standby") -> None:
+        self.harness = harness
+        self.node = ListingNode()
+        (harness.folder / "copies").touch()
+        self.worker: Worker = harness.worker(self.node).start(mode).await_shards(4)
+
+    def calls(self, name: str) -> list[str]:
+        lines = (self.harness.folder / "copies").read_text().splitlines()
+        return [line.split()[0] for line in lines if line.endswith(f" {name}")]
+
+    def await_calls(self, name: str, *calls: str) -> None:
+        what = f"the calls for {name} are exactly: {', '.join(calls)}"
+        self.harness.wait(lambda: self.calls(name) == list(calls), "standby", what)
+
+    def await_ready(self, **ready: bool) -> None:
+        expected = dict(zip(ids(ready), ready.values(), strict=True))
+        self.harness.wait(lambda: self.node.ready == expected, "standby", f"A reports {expected}")
+
+    def assign(self, name: str) -> None:
+        count = len(self.worker.ownerships())
+        self.harness.call("PUT", f"/v1/topics/{TOPIC}/shards/{name}")
+        self.worker.await_shards(count + 1, "standby")
+
+
+@scenario
+def standby(harness: Harness) -> None:
+    """Copies are loaded once, reported when they change, and then handed over or discarded."""
+    scene = Scene(harness)
+    node, a = scene.node, scene.worker
+    if any(a.sent(field) for field in ("standby_version", "standby_ready", "standby_fetch")):
+        raise Violation("standby", "A has sent a field that an older node would reject.")
+
+    node.offsets[f"{TOPIC}/rewound"] = 5
+    node.loses_report = True
+    node.send(["taken", "rewound", "moved", "dropped", "kept"])
+    ready = {"taken": True, "rewound": True, "moved": True, "dropped": True, "kept": True}
+    scene.await_ready(**ready)
+
+    node.loses_report = True
+    node.send(None)
+    harness.wait(lambda: not node.loses_report, "standby", "A repeats its list")
+    scene.await_ready(**ready)
+    a.await_heartbeats(ROUNDS, "standby")
+    reports = len(a.sent("standby_ready"))
+    a.await_heartbeats(ROUNDS, "standby")
+    if any(a.sent("standby_ready")[reports:]):
+        raise Violation("standby", "A repeats `standby_ready` although nothing has changed.")
+
+    node.announced = ids(["moved"])
+    harness.wait(lambda: node.announced in a.sent("ready"), "standby", "the copy is a warm-up")
+    node.announced = []
+    scene.assign("taken")
+    scene.assign("rewound")
+    if "discard" not in scene.calls("rewound"):
+        raise Violation("standby", "The work has got a copy from beyond its offset.")
+    node.send(["moved", "kept"])
+    scene.await_calls("dropped", "prepare", "loaded", "discard")
+
+    a.stop()
+    scene.await_calls("taken", "prepare", "loaded")
+    for name in "rewound", "moved", "dropped", "kept":
+        scene.await_calls(name, "prepare", "loaded", "discard")
+
+
+@scenario
+def reload(harness: Harness) -> None:
+    """A failed load is retried, and a copy is refreshed. The work waits for neither."""
+    scene = Scene(harness)
+    node, a = scene.node, scene.worker
+    failing, hanging = harness.folder / "fail", harness.folder / "hang"
+    failing.touch()
+    node.send(["erin", "frank"])
+    harness.wait(lambda: len(scene.calls("erin")) >= 2, "standby", "A retries a load")
+    scene.await_ready(erin=False, frank=False)
+    scene.assign("frank")
+    failing.unlink()
+    node.send(["erin"])
+    scene.await_ready(erin=True)
+
+    node.send(None, refresh_ms=100)
+    harness.wait(lambda: scene.calls("erin").count("loaded") >= 3, "standby", "A refreshes")
+    hanging.touch()
+    node.send(["erin", "grace"], refresh_ms=100)
+    harness.wait(lambda: "hanging" in scene.calls("erin"), "standby", "A refreshes again")
+    scene.await_calls("grace", "prepare", "hanging")
+    scene.await_ready(erin=True, grace=False)
+    scene.assign("erin")
+    scene.assign("grace")
+    if "discard" in scene.calls("erin"):
+        raise Violation("standby", "A has discarded a copy that it still needs.")
+
+    hanging.unlink()
+    a.stop()
+    # A supervisor kills a load, which then has no late result.
+    late = [] if harness.is_supervisor else ["loaded", "discard"]
+    scene.await_calls("grace", "prepare", "hanging", *late)
+    if scene.calls("erin").count("discard") != late.count("discard"):
+        raise Violation("standby", f"The calls for erin are {scene.calls('erin')}.")
+
+
+@scenario
+def copies(harness: Harness) -> None:
+    """Many copies load a few at a time, and a warm-up does not queue behind them."""
+    scene = Scene(harness)
+    node, a = scene.node, scene.worker
+    names = [f"s{number}" for number in range(MANY)]
+    journal, hanging = harness.folder / "copies", harness.folder / "hang"
+    hanging.touch()
+    node.send(names)
+    harness.wait(journal.read_text, "standby", "A begins to load")
+    node.announced = ids(["erin"])
+    scene.await_calls("erin", "prepare", "hanging")
+    a.await_heartbeats(ROUNDS, "standby")
+    if journal.read_text().count("prepare") > MANY / 2:
+        raise Violation("standby", "A loads too many copies at once.")
+
+    hanging.unlink()
+    scene.await_ready(**dict.fromkeys(names, True))
+    a.stop()
+    counts = [journal.read_text().count(call) for call in ("prepare", "discard")]
+    if counts != [MANY + 1] * 2:
+        raise Violation("standby", f"{MANY + 1} shards had {counts} loads and discards.")
+
+
+@scenario
+def hung(harness: Harness) -> None:
+    """Loads that outlast the `prepare_timeout_ms` do not block the others."""
+    scene = Scene(harness, "impatient")
+    hanging = harness.folder / "hang"
+    names = [f"s{number}" for number in range(20)]
+    hanging.touch()
+    scene.node.send(names)
+    for name in names:
+        scene.await_calls(name, "prepare", "hanging")
+    hanging.unlink()
+    scene.await_ready(**dict.fromkeys(names, True))
