@@ -28,6 +28,7 @@ LOG_QUEUE = "roster/_log_queue.py"
 MEMBER = "roster/_member.py"
 MONITOR = "roster/_monitor.py"
 SHARD = "roster/_owned_shard.py"
+STANDBY = "roster/_standby.py"
 TOPICS = "roster/_topics.py"
 TRANSPORT = "roster/_transport.py"
 WARMUP = "roster/_warmup.py"
@@ -274,6 +275,14 @@ BUGS = [
     ("prepare", "prepare", "too early", WARMUP, "copy.is_ready or copy.is_loaded", "True"),
     ("discard", "prepare", "discards", WARMUP, "events.call(events.discard, copy.shard)", "pass"),
     ("discard", "prepare", "still prepares", WARMUP, " and not copy.is_awaited", ""),
+    ("standby", "standby", "repeats `standby_ready`", STANDBY, "is_ready != known", "True"),
+    ("standby", "standby", "A reports", STANDBY, "[shard_id] = None", "[shard_id] = is_ready"),
+    ("standby", "standby", "beyond its offset", WARMUP, ") < copy.offset", ") < 0"),
+    ("standby", "standby", "calls for dropped", WARMUP, "shard_id not in listed", "not listed"),
+    ("reload", "standby", "retries", STANDBY, "if copy.failures:", "if False:"),
+    ("reload", "standby", "works on 6", STANDBY, "is_awaited=False", "is_awaited=True"),
+    ("copies", "standby", "too many", STANDBY, "MAX_LOADS = 8", "MAX_LOADS = 800"),
+    ("hung", "standby", "calls for s", STANDBY, " and copy.changed_at > since", ""),
     ("stubborn", "lease", "after the end", WATCHDOG, "left <= 0:", "left <= -2:"),
     ("thawed", "watchdog", "has exited", MEMBER, "not self.is_covered(shard)", "False"),
     ("thawed_hold", "watchdog", "has exited", MEMBER, "not self.is_covered(shard)", "False"),
