@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from harness import TOPIC, Harness, Worker
 from proxy import Request, Response
 from rules import Violation
-from scenarios import ROUNDS, scenario
+from scenarios import PAUSED_LEASE_MS, ROUNDS, no_leader, scenario
 
 MANY = 200  # more than a client may load at once
 
@@ -25,6 +25,7 @@ class ListingNode:
         self.announced: list[str] = []
         self.offsets: dict[str, int] = {}
         self.loses_report = False
+        self.valid_ms = 0  # 0: the node's own
 
     def send(self, names: Iterable[str] | None, refresh_ms: int = 0) -> None:
         """Without names it acts like a new leader, which has to learn the list."""
@@ -59,6 +60,8 @@ class ListingNode:
         fetched = [shard for shard in heartbeat.get("standby_fetch", ()) if shard in self.listed]
         response.body["standby_positions"] = self.positions(fetched)
         response.body["prepare"] = self.positions(self.announced)
+        if self.valid_ms:
+            response.body["valid_ms"] = self.valid_ms
         return response
 
 
@@ -187,6 +190,28 @@ def copies(harness: Harness) -> None:
     counts = [journal.read_text().count(call) for call in ("prepare", "discard")]
     if counts != [MANY + 1] * 2:
         raise Violation("standby", f"{MANY + 1} shards had {counts} loads and discards.")
+
+
+@scenario
+def outlast(harness: Harness) -> None:
+    """A copy outlasts the end of the lease without another load."""
+    scene = Scene(harness)
+    node, a = scene.node, scene.worker
+    node.send(["erin"])
+    scene.await_ready(erin=True)
+    a.has_short_lease = True
+    node.valid_ms = PAUSED_LEASE_MS
+    a.await_heartbeats(ROUNDS, "standby")
+    joins = a.sent("version").count(0)
+    a.proxy.intercept = no_leader
+    harness.wait(lambda: a.sent("version").count(0) > joins, "resync", "the lease of A has ended")
+
+    node.valid_ms = 0
+    node.send(None)
+    a.proxy.intercept = node
+    scene.await_ready(erin=True)
+    a.await_heartbeats(ROUNDS, "standby")
+    scene.await_calls("erin", "prepare", "loaded")
 
 
 @scenario
