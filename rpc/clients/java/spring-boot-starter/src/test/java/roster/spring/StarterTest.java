@@ -127,6 +127,18 @@ class StarterTest {
   }
 
   @Test
+  void labelsReachTheCluster() throws InterruptedException {
+    node.client().createShards("models", List.of("large"), List.of("gpu", "region=eu"));
+    try (var context =
+        run(
+            OneWorker.class,
+            "--roster.worker.topics=models",
+            "--roster.worker.labels=gpu,region=eu")) {
+      await(() -> context.getBean(Worker.class).shards().contains("models/large"));
+    }
+  }
+
+  @Test
   void missingGroupIsNamed() {
     var error =
         assertThrows(
