@@ -8,10 +8,12 @@ const MAX_LOADS = 8; // A standby's load starts only while fewer run, warm-ups i
 const BACKOFF_MS = 1000; // It doubles with each failed load.
 const MAX_BACKOFF_MS = 60000;
 
+/** @typedef {{ offset: number, text: string, timestamp_ms: unknown, address: unknown }} Position */
+
 /**
  * @typedef {object} StandbyResponse
  * @property {{ version: number, refresh_ms: number, shards?: string[] }} [standby]
- * @property {Record<string, object>} [standby_positions]
+ * @property {Record<string, Position>} [standby_positions]
  */
 
 class Standby {
