@@ -56,7 +56,7 @@ class Relay(http.server.BaseHTTPRequestHandler):
             self.end_headers()
             self.wfile.write(content)
 
-    do_GET = do_PUT = do_POST = do_DELETE = serve
+    do_GET = do_PUT = do_POST = do_DELETE = serve  # noqa: N815 (The base class chooses these.)
 
     def log_message(self, *_):
         pass

@@ -164,14 +164,14 @@ def test_a_hold_waits_for_no_work_but_for_the_warm_up(client):
         wait_until(first.shards)
         with new_worker(client, None, prepare=prepare, prepare_timeout=LONG_S) as second:
             try:
-                wait_until(lambda: second._member.warmup.incoming)
-                [shard_id] = second._member.warmup.incoming
+                wait_until(lambda: second._member.warmup.copies)
+                [shard_id] = second._member.warmup.copies
                 first.close()
                 wait_until(lambda: len(second.shards()) == 2)
                 expect_rejection(second, "warm-up", shard_id)
             finally:
                 may_end.set()
-            wait_until(lambda: not second._member.warmup.incoming)
+            wait_until(lambda: not second._member.warmup.copies)
             with second.hold(shard_id):
                 pass
 
