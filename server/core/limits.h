@@ -124,7 +124,8 @@ enum {
     LIMIT_REQUIREMENT_SETS = 1000, /* none: shards of a group with further ones get no owner */
 
     /* Standbys (group/consumer/placement/standbys.h). */
-    LIMIT_STANDBY_SHARDS = 5000, /* none: for which one worker is the standby */
+    LIMIT_STANDBY_SHARDS = 5000,     /* none: for which one worker is the standby */
+    LIMIT_STANDBY_BYTES = 128 << 10, /* none: of its report of them; the rest get no copy */
 
     /* The settings for standbys. [replicated] */
     LIMIT_STANDBYS = 3,                   /* of a shard: INVALID_CONFIG */

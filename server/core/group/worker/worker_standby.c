@@ -53,10 +53,13 @@ bool worker_standby_has_news(const struct worker_heartbeat *hb)
            hb->request->standby_fetch_count > 0;
 }
 
+/* The worker reports its whole list in one heartbeat, which must not exceed the limit of a request
+ * even beside its offsets. */
 static void add_list(const struct worker_heartbeat *hb, const struct range_set *listed)
 {
     struct worker_heartbeat_response *response = hb->response;
     size_t count_max = (size_t)range_set_partitions(listed);
+    size_t bytes = 0;
     response->has_standby_shards = true;
     response->standby_shards =
         arena_alloc(hb->req->arena, count_max * sizeof *response->standby_shards);
@@ -64,10 +67,15 @@ static void add_list(const struct worker_heartbeat *hb, const struct range_set *
         struct range range = listed->ranges[i];
         const struct topic *topic = state_topic_by_id(hb->c->state, range.topic);
         for (int32_t p = range.first; topic != nullptr && p < range.first + range.count; p++) {
-            if (shard_names_exists(topic, p)) {
-                response->standby_shards[response->standby_shards_count++].shard =
-                    shard_id_write(hb->req->arena, (struct shard_id){topic, p});
+            if (!shard_names_exists(topic, p)) {
+                continue;
             }
+            struct span id = shard_id_write(hb->req->arena, (struct shard_id){topic, p});
+            bytes += id.len + strlen("\"\":false,");
+            if (bytes > LIMIT_STANDBY_BYTES) {
+                return;
+            }
+            response->standby_shards[response->standby_shards_count++].shard = id;
         }
     }
 }

@@ -106,6 +106,20 @@ const struct shard_names_response *fixture_create(int32_t first, int32_t count, 
     return fixture_request(SHARD_REQUEST_ShardNames, 0, &request);
 }
 
+void fixture_create_long(int32_t count, size_t name_bytes)
+{
+    struct span *names = fixture_names(0, count);
+    for (int32_t i = 0; i < count; i++) {
+        uint8_t *name = arena_alloc_raw(&fixture.arena, name_bytes);
+        memset(name, 'x', name_bytes);
+        memcpy(name, names[i].data, names[i].len);
+        names[i] = span_of(name, name_bytes);
+    }
+    struct shard_names_request request = {
+        .topic = SPAN_LITERAL("t"), .create = names, .create_count = count, .weight = -1};
+    fixture_request(SHARD_REQUEST_ShardNames, 0, &request);
+}
+
 void fixture_policy(struct group_policy_request request)
 {
     request.group_id = SPAN_LITERAL("g");

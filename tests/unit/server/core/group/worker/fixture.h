@@ -53,6 +53,8 @@ struct span *fixture_names(int32_t first, int32_t count);
 /* 7 for the shard id "t/s7". */
 int32_t fixture_shard_number(struct span id);
 const struct shard_names_response *fixture_create(int32_t first, int32_t count, int32_t weight);
+/* Creates shards whose names are padded to this length. */
+void fixture_create_long(int32_t count, size_t name_bytes);
 
 /* Counts one entry of LIMIT_FAILURES for each of [count] other groups. Call it once. */
 void fixture_add_failing_groups(int32_t count);

@@ -6,7 +6,6 @@
 #include "tests/unit/server/core/group/worker/service.h"
 
 constexpr int32_t SHARDS = 3000;
-constexpr int32_t NAME_BYTES = 240;
 
 static struct {
     int64_t named, omitted; /* shards */
@@ -29,20 +28,6 @@ static void count_line(const char *line)
     }
 }
 
-static void create_long_names(void)
-{
-    struct span *names = fixture_names(0, SHARDS);
-    for (int32_t i = 0; i < SHARDS; i++) {
-        uint8_t *name = arena_alloc_raw(&fixture.arena, NAME_BYTES);
-        memset(name, 'x', NAME_BYTES);
-        memcpy(name, names[i].data, names[i].len);
-        names[i] = span_of(name, NAME_BYTES);
-    }
-    struct shard_names_request request = {
-        .topic = SPAN_LITERAL("t"), .create = names, .create_count = SHARDS, .weight = -1};
-    fixture_request(SHARD_REQUEST_ShardNames, 0, &request);
-}
-
 static void join_and_leave(struct span id)
 {
     struct worker_heartbeat_request *request =
@@ -61,7 +46,7 @@ static void join_and_leave(struct span id)
 Test(move_log, each_move_is_named_or_counted, .init = service_init, .fini = fixture_close)
 {
     fixture.harness.log = count_line;
-    create_long_names();
+    fixture_create_long(SHARDS, 240);
     int64_t began_ms = fixture.harness.now_ms;
     for (int i = 0; i < 5; i++) {
         join_and_leave(span_of(&"ABCDE"[i], 1));

@@ -287,10 +287,9 @@ Test(standbys, the_highest_settings_work)
     cr_assert_eq(service.counts.loads - service.counts.discards, 5 * (LIMIT_STANDBYS - 1));
 }
 
-/* The small worker is the only possible standby for nearly all shards. */
-Test(standbys, a_worker_has_a_limited_number)
+/* Returns the length of the list of a small worker, which is the only possible standby. */
+static int32_t count_listed(void)
 {
-    fixture_create(0, LIMIT_STANDBY_SHARDS + 100, -1);
     fixture_set(GROUP_SETTING_STANDBYS, 1);
     const struct worker_heartbeat_response *response = nullptr;
     for (int i = 0; i < 3; i++) {
@@ -307,5 +306,17 @@ Test(standbys, a_worker_has_a_limited_number)
         response = fixture_request(WORKER_REQUEST_WorkerHeartbeat, 0, request);
         fixture_wait(1000);
     }
-    cr_assert_eq(response->standby_shards_count, LIMIT_STANDBY_SHARDS);
+    return response->standby_shards_count;
+}
+
+Test(standbys, a_worker_has_a_limited_number)
+{
+    fixture_create(0, LIMIT_STANDBY_SHARDS + 100, -1);
+    cr_assert_eq(count_listed(), LIMIT_STANDBY_SHARDS);
+}
+
+Test(standbys, long_names_lower_that_limit)
+{
+    fixture_create_long(1000, 245);
+    cr_assert_eq(count_listed(), LIMIT_STANDBY_BYTES / 256);
 }
