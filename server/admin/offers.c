@@ -53,6 +53,16 @@ static bool has_capacity(const struct member *member)
     return !consumer_is_worker(member) || member->consumer->worker->capacity > 0;
 }
 
+static bool is_full(const struct group *group, const struct member *member)
+{
+    int32_t max_shards = group_policy_setting(group, GROUP_SETTING_MAX_SHARDS, 0);
+    if (max_shards == 0 || member->consumer == nullptr) {
+        return false;
+    }
+    struct ranges target = consumer_target_of(member);
+    return ranges_partitions(target.at, target.count) >= max_shards;
+}
+
 void offers_find(struct offers *offers,
                  struct offers_query query,
                  struct arena *arena,
@@ -73,7 +83,8 @@ void offers_find(struct offers *offers,
     /* Backwards, because a removal during a yield only shifts members to lower indexes. */
     while (remaining > 0) {
         const struct member *member = slot->committed->members[remaining - 1];
-        if (has_capacity(member) && is_available(slot->committed, member, topic)) {
+        bool has_room = !query.needs_room || !is_full(slot->committed, member);
+        if (has_room && has_capacity(member) && is_available(slot->committed, member, topic)) {
             uint64_t mask = mask_of(offers, slot->committed, member);
             offers->masks[offers->count++] = mask;
             offers->any |= mask;

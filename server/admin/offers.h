@@ -21,6 +21,7 @@ struct offers_query {
     const struct state *state;
     uint64_t group, topic;                /* their ids */
     const struct required_labels *labels; /* it is copied before the first yield */
+    bool needs_room;                      /* a member at max_shards offers nothing */
 };
 
 /* Collects the offers of the subscribers that take new shards: they have a capacity, and are not

@@ -364,6 +364,11 @@ static void run_deadlines(struct coordinator *c)
     }
 }
 
+void coordinator_hold_moves(struct coordinator *c, bool is_held)
+{
+    c->move_log.is_held = is_held;
+}
+
 void coordinator_tick(struct coordinator *c, int64_t now_ms, int64_t wall_ms)
 {
     c->now_ms = now_ms;

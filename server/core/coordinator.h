@@ -94,6 +94,8 @@ void coordinator_apply(struct coordinator *c, const struct applied *applied, int
 /* Runs due timers and the ready queue. [wall_ms] is the wall clock for offset expiry, or -1 if it
  * is unreliable: R19 (wall clock). */
 void coordinator_tick(struct coordinator *c, int64_t now_ms, int64_t wall_ms);
+/* While the reader of the log is behind, lines about moves wait (request/move_log.h). */
+void coordinator_hold_moves(struct coordinator *c, bool is_held);
 
 /* This node has won an election. It cannot serve before the first entry of its term is committed.
  */

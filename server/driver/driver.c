@@ -144,6 +144,7 @@ static void on_alarm(void *ctx)
     if (driver->log != NULL) {
         wall_ms = raftlog_expiry_clock_ms(driver->log);
     }
+    coordinator_hold_moves(driver->coordinator, log_is_backed_up());
     coordinator_tick(driver->coordinator, now_ms, wall_ms);
     driver_end_input(driver, now_ms);
 }

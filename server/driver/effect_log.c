@@ -42,12 +42,6 @@ static bool is_deletion(const char *line, size_t len)
     return false;
 }
 
-/* These are long and many (core/request/move_log.h), and could crowd out other events. */
-static bool is_move(const char *line, size_t len)
-{
-    return is_named(line, len, "shards_owned") || is_named(line, len, "shards_released");
-}
-
 /* There are more event names than slots, so a new name may evict the one with the oldest window. */
 static struct log_rate *rate_of(struct effect_log *log, const char *line, size_t len)
 {
@@ -84,10 +78,6 @@ bool effect_log_pass(struct effect_log *log,
     bool is_warning = effect->level >= EFFECT_WARN;
     uint32_t lines_max = is_warning ? (uint32_t)LOG_RATE_LINES : (uint32_t)EFFECT_LOG_NOTICES;
     struct log_rate *rate = rate_of(log, effect->line, len);
-    if (is_move(effect->line, len) && log_is_backed_up()) {
-        rate->suppressed++;
-        return false;
-    }
     return log_rate_pass(rate, lines_max, now_ms, suppressed);
 }
 

@@ -156,10 +156,13 @@ def reload(harness: Harness) -> None:
     scene.await_ready(erin=True, grace=False)
     scene.assign("erin")
     scene.assign("grace")
-    if "discard" in scene.calls("erin"):
-        raise Violation("standby", "A has discarded a copy that it still needs.")
-
     hanging.unlink()
+    if not harness.is_supervisor:
+        harness.wait(lambda: "loaded" in scene.calls("grace"), "standby", "the late load ends")
+    scene.assign("heidi")  # This gives A the time for a discard.
+    if "discard" in scene.calls("erin") + scene.calls("grace"):
+        raise Violation("standby", "A has discarded the copy of a shard that it runs.")
+
     a.stop()
     # A supervisor kills a load, which then has no late result.
     late = [] if harness.is_supervisor else ["loaded", "discard"]

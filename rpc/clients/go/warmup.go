@@ -1,8 +1,8 @@
 package roster
 
 // Runs Prepare for warm-ups and standbys, and Discard for copies that the work does not get.
-// A shard's Prepare and Discard never overlap. Nor do they overlap with its Work, unless that has
-// cancelled a standby's load.
+// A shard's Prepare and Discard never overlap. Nor do they overlap with its Work, except for a
+// standby's load that the Work has cancelled. Its result is discarded when the shard has left.
 
 import (
 	"cmp"
@@ -73,6 +73,9 @@ func (m *member) updateWarmups() {
 	for id, w := range m.warmups {
 		if !w.isClaimed {
 			m.updateWarmup(id, w)
+		} else if m.shards[id] == nil {
+			w.isClaimed = false // The work has ended, so Discard can no longer take anything from it.
+			m.dropWarmup(w)
 		}
 	}
 	if m.isLeaving() {
@@ -153,6 +156,7 @@ func (m *member) closeWarmups() {
 	m.Lock()
 	defer m.Unlock()
 	for _, w := range m.warmups {
+		w.isClaimed = false
 		m.dropWarmup(w)
 	}
 	for len(m.warmups) > 0 {
@@ -199,7 +203,7 @@ func (m *member) endLoad(pending context.Context, w *warmup, err error) {
 
 	if w.isClaimed && err != nil {
 		m.forgetWarmup(w) // There is no late result, and the earlier one is the work's.
-	} else if w.isDropped {
+	} else if w.isDropped && !w.isClaimed {
 		m.dropWarmup(w)
 	}
 	m.wakeup()

@@ -374,7 +374,8 @@ void check_find_offers(struct check *check, const struct topic *topic)
         check->offers = arena_alloc(&check->health->arena, sizeof *check->offers);
     }
     uint64_t failures = soft_ensure_failures();
-    struct offers_query query = {check->state, check->id, topic->id, &topic->requirements->labels};
+    struct offers_query query = {check->state, check->id, topic->id, &topic->requirements->labels,
+                                 .needs_room = false};
     offers_find(check->offers, query, &check->health->arena, check->yield);
     resume_after_yield(check, failures);
 }

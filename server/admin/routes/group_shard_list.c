@@ -428,7 +428,8 @@ static void find_offers(struct listing *list)
         bool is_unknown = list->offers[entry->topic] == NULL && read_row(list, entry, &row);
         if (is_unknown && may_lack_labels(&row, entry->partition)) {
             struct offers_query query = {exchange_state(exchange), list->topics.group,
-                                         row.topic->id, &row.topic->requirements->labels};
+                                         row.topic->id, &row.topic->requirements->labels,
+                                         .needs_room = false};
             list->offers[entry->topic] = arena_alloc(&exchange->arena, sizeof(struct offers));
             offers_find(list->offers[entry->topic], query, &exchange->arena, exchange->yield);
         }

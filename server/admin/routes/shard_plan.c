@@ -177,7 +177,7 @@ static struct loss find_loss(struct plan *plan, uint64_t id)
         const struct planned_shard *shard = &plan->shards[i];
         bool is_at_stake = is_running(group, topic, shard->partition);
         if (is_at_stake && !has_offers) {
-            struct offers_query query = {state, id, plan->topic, &plan->labels};
+            struct offers_query query = {state, id, plan->topic, &plan->labels, .needs_room = true};
             offers_find(&plan->offers, query, &exchange->arena, exchange->yield);
             has_offers = true;
             continue; /* that has yielded, so this shard is read again */

@@ -180,6 +180,9 @@ void move_log_tick(struct coordinator *c)
         log->window_end_ms = c->now_ms + WINDOW_MS;
         log->window_lines = 0;
     }
+    if (log->is_held) {
+        return;
+    }
     for (; log->first != nullptr && log->window_lines < WINDOW_LINES; log->window_lines++) {
         struct move_line *line = pop(log);
         write_line(c, line);

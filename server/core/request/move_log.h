@@ -20,6 +20,7 @@ struct move_log {
     size_t bytes;
     int64_t window_end_ms; /* until then, [window_lines] have been written */
     int32_t window_lines;
+    bool is_held; /* coordinator_hold_moves() */
 };
 
 void move_log_close(struct move_log *log);

@@ -56,7 +56,7 @@ void log_detect_pipe(void)
 bool log_is_backed_up(void)
 {
     int unread = 0;
-    return pipe_bytes > 0 && ioctl(output_fd, FIONREAD, &unread) == 0 && unread > pipe_bytes / 2;
+    return pipe_bytes > 0 && ioctl(output_fd, FIONREAD, &unread) == 0 && unread > pipe_bytes / 4;
 }
 
 /* O_NONBLOCK on standard error itself would also apply to the shell that shares it. */

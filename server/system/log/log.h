@@ -22,7 +22,7 @@ void log_detect_journal(void);
 
 /* Finds out whether stderr is a pipe, as in a container. */
 void log_detect_pipe(void);
-/* Whether that pipe is half full, so that lines of little weight should give way. */
+/* Whether that pipe is a quarter full, so that lines that can wait should do so. */
 bool log_is_backed_up(void);
 
 /* If stderr is a terminal, writes to it through a private non-blocking descriptor from now on. A

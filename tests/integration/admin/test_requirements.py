@@ -150,6 +150,13 @@ class Guard(Case):
         self.send("POST", "/v1/groups/g/undrain", {"member": "other"})
         self.ctl("shard", "create", "t", "a", "--require", "gpu")
 
+    def test_a_full_member_does_not_qualify(self):
+        self.ctl("group", "set", "g", "--max-shards", "1")
+        other = self.worker("other", labels=["gpu"])
+        self.ctl("shard", "create", "t", "b", "--require", "gpu")
+        self.settle([self.owner, other], [1, 1])
+        self.assert_guarded("shard", "create", "t", "a", "--require", "gpu")
+
     def test_a_member_without_capacity_needs_a_pin(self):
         self.worker("other", labels=["gpu"], capacity=0)
         self.assert_guarded("shard", "create", "t", "a", "--require", "gpu")

@@ -170,5 +170,4 @@ def test_moves_leave_room_for_other_events_in_a_log_that_is_not_read():
             return log
 
         assert read().count(b"shards_created topic=topic") == 50
-        counted = rb"shards_\w+ .* suppressed=\d+"
-        wait_until(lambda: re.search(counted, read()), 10, "the omitted moves are not counted")
+        wait_until(lambda: read().count(b"jobs/t") == 2 * len(names), 20, "some moves are missing")

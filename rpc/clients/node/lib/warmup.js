@@ -1,7 +1,8 @@
 'use strict';
 // Runs `prepare` for warm-ups and standbys, and `discard` for copies that the work does not get.
 // A shard's prepare and discard never overlap. Nor do they overlap with its work or its holds,
-// unless the work has cancelled a standby's load.
+// except for a standby's load that the work has cancelled. Its result is discarded when the shard
+// has left.
 
 const { toError } = require('./errors');
 const { now } = require('./time');
@@ -46,6 +47,10 @@ exports.Warmup = class Warmup {
       copy.isReady &&= id in announced;
       const entry = assigned[id] ?? announced[id];
       if (copy.isClaimed) {
+        if (!this.#member.shards.has(id)) {
+          copy.isClaimed = false; // The work has ended, so discard can take nothing from it.
+          this.#drop(copy);
+        }
         continue;
       }
       if (!entry) {
@@ -94,6 +99,9 @@ exports.Warmup = class Warmup {
   }
 
   async close() {
+    for (const copy of this.copies.values()) {
+      copy.isClaimed = false;
+    }
     this.update({}, {}, new Set());
     while (this.copies.size > 0) {
       await Promise.all(this.copies.values().map((copy) => copy.settled));
@@ -160,7 +168,7 @@ exports.Warmup = class Warmup {
 
     if (copy.isClaimed && !hasSucceeded) {
       this.copies.delete(copy.shard.id); // There is no late result to discard.
-    } else if (copy.isDropped) {
+    } else if (copy.isDropped && !copy.isClaimed) {
       this.#drop(copy);
     }
     this.#member.wakeup();

@@ -90,8 +90,8 @@ class Copy:
 class Warmup:
     """Callers hold the member's lock.
 
-    A shard's prepare and discard never overlap. Nor do they overlap with its work, unless that has
-    cancelled a standby's load.
+    A shard's prepare and discard never overlap. Nor do they overlap with its work, except for
+    a standby's load that the work has cancelled. Its result is discarded when the shard has left.
     """
 
     def __init__(self, member: Member) -> None:
@@ -110,6 +110,8 @@ class Warmup:
                 copy.is_ready = False
             entry = assigned.get(shard_id, announced.get(shard_id))
             if copy.is_claimed:
+                if shard_id not in self.member.shards:
+                    self.drop_claimed(copy)
                 continue
             if entry is None:
                 if shard_id not in listed:
@@ -209,9 +211,14 @@ class Warmup:
 
         if copy.is_claimed and has_failed:
             self.forget(copy)  # There is no late result, and the earlier one is the work's.
-        elif copy.is_dropped:
+        elif copy.is_dropped and not copy.is_claimed:
             self.drop(copy)
         self.member.wakeup()
+
+    def drop_claimed(self, copy: Copy) -> None:
+        """The work has ended, so `discard` can no longer take anything from it."""
+        copy.is_claimed = False
+        self.drop(copy)
 
     def drop(self, copy: Copy) -> None:
         copy.is_dropped = True
@@ -231,6 +238,10 @@ class Warmup:
     def close(self) -> None:
         """Waits until all dropped copies are discarded. The caller does not hold the lock."""
         member = self.member
+        with member.lock:
+            for copy in self.copies.values():
+                if copy.is_claimed:
+                    self.drop_claimed(copy)
         while True:
             with member.lock:
                 member.changed.wait_for(lambda: self.discards or not self.copies)

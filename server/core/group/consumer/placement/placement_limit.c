@@ -185,26 +185,42 @@ static void give_to_preferred(const struct allocation *allocation,
     }
 }
 
-/* Makes room for a shard on a full member that may own it, by moving another shard from there to a
- * member with room. [*at] is the first claim that is worth trying for the shard's kind. */
-static bool displace(const struct allocation *allocation,
-                     struct claims claims,
-                     struct placed_shard *shard,
-                     int32_t *at)
+/* A search for chains of moves that end at a member with room. */
+struct displacement {
+    const struct allocation *allocation;
+    struct claims claims;
+    int32_t *next;     /* per kind: the first claim that is worth displacing */
+    bool *is_in_chain; /* per kind */
+};
+
+/* Plans the shard for a member with room. If it has requirements, it may also take the place of a
+ * shard that can go elsewhere. The depth is at most LIMIT_REQUIREMENT_SETS. */
+// NOLINTNEXTLINE(misc-no-recursion)
+static bool give_or_displace(const struct displacement *search, struct placed_shard *shard)
 {
-    const struct placement_run *run = allocation->run;
-    for (; *at < claims.count; (*at)++) {
-        struct placed_shard *other = claims.at[*at].shard;
+    const struct placement_run *run = search->allocation->run;
+    if (give_to_any(search->allocation, shard)) {
+        return true;
+    }
+    if (!placement_has_requirements(shard) || search->is_in_chain[shard->kind]) {
+        return false;
+    }
+
+    int32_t *next = &search->next[shard->kind];
+    search->is_in_chain[shard->kind] = true;
+    for (; *next < search->claims.count; (*next)++) {
+        struct placed_shard *other = search->claims.at[*next].shard;
         int32_t member = other->planned;
         if (member == NO_MEMBER || run->members[member].is_away) {
             continue;
         }
-        if (placement_may_own(run, member, shard) && give_to_any(allocation, other)) {
+        if (placement_may_own(run, member, shard) && give_or_displace(search, other)) {
             shard->planned = member;
-            return true;
+            break;
         }
     }
-    return false;
+    search->is_in_chain[shard->kind] = false;
+    return *next < search->claims.count;
 }
 
 /* Gives the shards of this or an earlier priority that did not fit to any member. Returns how many
@@ -213,18 +229,17 @@ static int32_t give_overflow(const struct allocation *allocation,
                              struct claims claims,
                              enum priority priority)
 {
-    int32_t *displaced = placement_ints(allocation->run, allocation->run->kinds_count, 0);
+    const struct placement_run *run = allocation->run;
+    struct displacement search = {
+        allocation, claims, placement_ints(run, run->kinds_count, 0),
+        arena_alloc(run->scratch, (size_t)run->kinds_count * sizeof(bool))};
     int32_t unowned = 0;
     for (int32_t i = 0; i < claims.count; i++) {
         struct claim claim = claims.at[i];
         if (!is_unowned(claim.shard) || claim.priority > priority) {
             continue;
         }
-        bool is_placed = give_to_any(allocation, claim.shard);
-        if (!is_placed && placement_has_requirements(claim.shard)) {
-            is_placed = displace(allocation, claims, claim.shard, &displaced[claim.shard->kind]);
-        }
-        if (!is_placed) {
+        if (!give_or_displace(&search, claim.shard)) {
             unowned++;
         }
     }

@@ -20,9 +20,10 @@ constexpr int32_t CANDIDATES_MAX = 64;
 
 /* The members that may become a standby for one kind of shard. */
 struct pool {
-    int32_t *members; /* NULL: not listed yet. Full members are removed when they are met */
+    int32_t *members; /* NULL: not listed yet */
     int32_t count;
     int32_t next;
+    bool has_full;    /* the last search has met a member without room */
     bool is_one_rack; /* all that are left are in the same rack */
 };
 
@@ -155,28 +156,27 @@ static struct pool *pool_of(const struct chooser *chooser, int32_t kind)
     }
     pool->members = placement_ints(run, run->members_count, NO_MEMBER);
     for (int32_t i = 0; i < run->members_count; i++) {
-        bool is_staying = can_stand_by(run, i) && !plan_is_draining(&run->members[i]);
-        if (is_staying && placement_may_own_kind(run, i, kind)) {
+        /* These keep their copies for now, but would take over no shard. */
+        bool is_unfit = plan_is_draining(&run->members[i]) || run->members[i].is_ejected;
+        if (can_stand_by(run, i) && !is_unfit && chooser->room[i] > 0 &&
+            placement_may_own_kind(run, i, kind)) {
             pool->members[pool->count++] = i;
         }
     }
     return pool;
 }
 
-/* Returns the member with room whose turn it is, or NO_MEMBER. */
-static int32_t take_turn(const struct chooser *chooser, struct pool *pool)
+/* A full member leaves the pool, so that a search does not meet it again and again. */
+static void remove_full(const struct chooser *chooser, struct pool *pool)
 {
-    while (pool->count > 0) {
-        pool->next %= pool->count;
-        int32_t member = pool->members[pool->next];
-        if (chooser->room[member] > 0) {
-            pool->next++;
-            return member;
+    int32_t kept = 0;
+    for (int32_t i = 0; i < pool->count; i++) {
+        if (chooser->room[pool->members[i]] > 0) {
+            pool->members[kept++] = pool->members[i];
         }
-        pool->count--;
-        pool->members[pool->next] = pool->members[pool->count];
     }
-    return NO_MEMBER;
+    pool->count = kept;
+    pool->has_full = false;
 }
 
 static bool is_standby(const struct chooser *chooser,
@@ -225,15 +225,22 @@ static void compare(const struct chooser *chooser,
 static struct choice choose(const struct chooser *chooser, const struct placed_shard *shard)
 {
     struct pool *pool = pool_of(chooser, shard->kind);
+    if (pool->has_full) {
+        remove_full(chooser, pool);
+    }
+
     struct choice choice = {.best = NO_MEMBER};
     for (int32_t seen = 0; seen < pool->count; seen++) {
         bool has_other_rack = choice.sums[0].capacity > 0;
         if (seen >= CANDIDATES_MAX && (has_other_rack || pool->is_one_rack)) {
             return choice;
         }
-        int32_t member = take_turn(chooser, pool);
-        if (member != NO_MEMBER) {
+        pool->next = (pool->next + 1) % pool->count;
+        int32_t member = pool->members[pool->next];
+        if (chooser->room[member] > 0) {
             compare(chooser, shard, member, &choice);
+        } else {
+            pool->has_full = true;
         }
     }
     if (choice.sums[0].capacity == 0) {

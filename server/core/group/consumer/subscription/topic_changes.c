@@ -143,13 +143,19 @@ static bool may_assign_missing(const struct state *state,
         return true;
     }
 
+    bool *rooms = arena_alloc(&subscriptions->arena, (size_t)group->members_count * sizeof *rooms);
+    for (int32_t i = 0; i < group->members_count; i++) {
+        rooms[i] = has_room(group, group->members[i], pinned[i]);
+    }
+    unmet_requirements_subtract(state, group, subscriptions, rooms, scan->missing);
+
     /* Members of one class have the same topics, so each class is searched only once. */
     bool *is_searched = arena_alloc(&subscriptions->arena,
                                     (size_t)subscriptions->classes_count * sizeof *is_searched);
     int32_t topics_left = TOPIC_CHANGES_SEARCH_MAX;
     for (int32_t i = 0; i < group->members_count; i++) {
         int32_t class = subscriptions->class_of[i];
-        if (is_searched[class] || !has_room(group, group->members[i], pinned[i])) {
+        if (is_searched[class] || !rooms[i]) {
             continue;
         }
         is_searched[class] = true;
@@ -206,7 +212,6 @@ static enum comparison compare_target(const struct state *state,
         cost++;
     }
 
-    unmet_requirements_subtract(state, group, scan->subscriptions, scan->missing);
     bool has_missing = false;
     for (int32_t i = 0; i < subscriptions->topics_count; i++) {
         has_missing = has_missing || scan->missing[i] != 0;

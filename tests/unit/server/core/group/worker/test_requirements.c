@@ -185,6 +185,41 @@ Test(requirements, other_shards_make_room_under_max_shards)
     expect_owner(6, 4, A);
 }
 
+Test(requirements, making_room_may_take_a_chain_of_moves)
+{
+    service_require(0, 1, "eu");
+    fixture_set(GROUP_SETTING_MAX_SHARDS, 1);
+    start("eu,gpu");
+    SERVICE_EXPECT("1");
+    service_require(1, 1, nullptr);
+    service_start((struct service_options){.labels = "eu", .capacity = 2});
+    SERVICE_EXPECT("1 1");
+    start(nullptr);
+    SERVICE_EXPECT("1 1 0");
+    service_require(2, 1, "gpu");
+    SERVICE_EXPECT("1 1 1");
+}
+
+Test(requirements, a_shard_that_waits_for_room_starts_no_rebalance)
+{
+    service_require(0, 3, "gpu");
+    fixture_set(GROUP_SETTING_MAX_SHARDS, 2);
+    start("gpu");
+    start(nullptr);
+    SERVICE_EXPECT("2 0");
+    int32_t epoch = group()->generation;
+    struct shard_names_request other = {.topic = SPAN_LITERAL("other"),
+                                        .create = fixture_names(0, 1),
+                                        .create_count = 1,
+                                        .weight = -1};
+    fixture_request(SHARD_REQUEST_ShardNames, 0, &other);
+    service_fail_over();
+    service_settle();
+    cr_assert_eq(group()->generation, epoch);
+    service_require(3, 1, nullptr);
+    SERVICE_EXPECT("2 1");
+}
+
 Test(requirements, they_come_first_when_there_is_too_little_room)
 {
     service_require(0, 4, nullptr);

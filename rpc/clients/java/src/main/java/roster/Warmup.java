@@ -9,8 +9,9 @@ import roster.Copy.Phase;
 
 /**
  * Runs prepare for warm-ups and standbys, and discard for copies that the work does not get. A
- * shard's prepare and discard never overlap. Nor do they overlap with its work or a hold, unless
- * the work has cancelled a standby's load. Callers hold the member's lock.
+ * shard's prepare and discard never overlap. Nor do they overlap with its work or a hold, except
+ * for a standby's load that the work has cancelled. Its result is discarded when the shard has
+ * left. Callers hold the member's lock.
  */
 final class Warmup {
   private static final int MAX_DISCARD_THREADS = 16;
@@ -36,6 +37,10 @@ final class Warmup {
       copy.isReady &= announced.containsKey(id);
       var entry = assigned.getOrDefault(id, announced.get(id));
       if (copy.isClaimed) {
+        if (member.ownedShard(id) == null) {
+          copy.isClaimed = false; // The work has ended, so discard can take nothing from it.
+          drop(copy);
+        }
         continue;
       }
       if (entry == null) {
@@ -116,6 +121,7 @@ final class Warmup {
 
   /** Drops all copies, and waits until they are discarded. */
   void close() throws InterruptedException {
+    copies.values().forEach(copy -> copy.isClaimed = false);
     update(Map.of(), Map.of(), Set.of());
     while (!copies.isEmpty()) {
       member.wait();
@@ -139,7 +145,7 @@ final class Warmup {
       copy.isReady = isAnnounced(shard.id());
       if (copy.isClaimed && !hasSucceeded) {
         forget(copy); // There is no late result, and the earlier one is the work's.
-      } else if (copy.isDropped) {
+      } else if (copy.isDropped && !copy.isClaimed) {
         drop(copy);
       }
       member.wakeup();
