@@ -126,12 +126,10 @@ test('a lack of open files passes', () => {
   const program = `
     const { Transport } = require(${JSON.stringify(TRANSPORT)});
     const transport = new Transport({ nodes: ['a'], tokenFile: '/dev/null' });
-    try {
-      for (;;) fs.openSync('/dev/null');
-    } catch {
-      transport.attempt('GET', '/').then((result) => fs.writeSync(1, JSON.stringify(result)));
-    }`;
-  const output = execFileSync('prlimit', ['--nofile=64', process.execPath, '-e', program]);
+    child_process.execFileSync('prlimit', ['--pid', process.pid, '--nofile=3']);
+    transport.attempt('GET', '/').then((result) => fs.writeSync(1, JSON.stringify(result)));`;
+  // Using up the descriptors would not do, since one of Node's threads may close one meanwhile.
+  const output = execFileSync(process.execPath, ['-e', program]);
   assert.match(String(output), /"status":503,.*EMFILE/);
 });
 
