@@ -3,6 +3,7 @@ package roster
 // What a member tells the application: logs and callbacks.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -14,10 +15,12 @@ import (
 const (
 	maxStopGrace    = 5 * time.Second
 	maxLoggedShards = 10
+
+	defaultSlowCallInterval = time.Minute
 )
 
 // notify runs the callback after all earlier ones, without delaying heartbeats.
-func (m *member) notify(callback func()) {
+func (m *member) notify(name string, callback func()) {
 	previous := m.lastCallback
 	done := make(chan struct{})
 	m.lastCallback = done
@@ -26,8 +29,33 @@ func (m *member) notify(callback func()) {
 		if previous != nil {
 			<-previous
 		}
+		stopWatching := m.watchCall("the callback " + name)
+		defer stopWatching()
 		m.invoke(callback)
 	}()
+}
+
+// watchCall warns at intervals of a sync or a callback that does not return.
+func (w *Worker) watchCall(subject string) (stopWatching func()) {
+	began := time.Now()
+	ticker := time.NewTicker(cmp.Or(w.slowCallInterval, defaultSlowCallInterval))
+	ended := make(chan struct{})
+	go func() {
+		defer ticker.Stop()
+		for {
+			select {
+			case <-ended:
+				return
+			case <-ticker.C:
+			}
+			waited := time.Since(began).Round(time.Second)
+			err := fmt.Errorf("roster: %s has not returned for %v", subject, waited)
+			w.setLastError(err)
+			w.Client.log.Warn("a call is overdue, and later ones wait for it",
+				"group", w.Group, "error", err)
+		}
+	}()
+	return func() { close(ended) }
 }
 
 func (m *member) invoke(callback func()) {
@@ -40,14 +68,14 @@ func (m *member) invoke(callback func()) {
 	}
 }
 
-func (m *member) announce(event string, ids []string, callback func([]string)) {
+func (m *member) announce(event, callbackName string, ids []string, callback func([]string)) {
 	if len(ids) == 0 {
 		return
 	}
 	slices.Sort(ids)
 	m.log.Info(event, "shards", summarize(ids))
 	if callback != nil {
-		m.notify(func() { callback(ids) })
+		m.notify(callbackName, func() { callback(ids) })
 	}
 }
 
@@ -75,7 +103,7 @@ func (m *member) loseLeader(err error) {
 	m.hasLeader = false
 	m.log.Warn("lost the leader", "error", err)
 	if m.OnLeaderLost != nil {
-		m.notify(m.OnLeaderLost)
+		m.notify("OnLeaderLost", m.OnLeaderLost)
 	}
 }
 

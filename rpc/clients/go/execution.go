@@ -44,7 +44,7 @@ func (m *member) noteReleased(ids []string) {
 	if len(ids) > 0 {
 		m.lingerUntil = now() + lingerTime
 	}
-	m.announce("revoked", ids, m.OnRevoked)
+	m.announce("revoked", "OnRevoked", ids, m.OnRevoked)
 }
 
 func (m *member) forget(ids []string) {
@@ -53,7 +53,7 @@ func (m *member) forget(ids []string) {
 		ownerEpoch := m.shards[id].ownerEpoch
 		delete(m.shards, id)
 		if m.Unload != nil {
-			m.notify(func() { m.Unload(id, ownerEpoch) })
+			m.notify("Unload", func() { m.Unload(id, ownerEpoch) })
 		}
 	}
 }
@@ -70,7 +70,7 @@ func (m *member) startIdleShards() {
 		}
 		m.startIfIdle(m.shards[id])
 	}
-	m.announce("assigned", assigned, m.OnAssigned)
+	m.announce("assigned", "OnAssigned", assigned, m.OnAssigned)
 }
 
 func (m *member) startIfIdle(s *ownedShard) {

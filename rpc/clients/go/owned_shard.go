@@ -21,6 +21,9 @@ type ownedShard struct {
 	isWorking bool    // A call of the work runs.
 	holds     map[*handle]struct{}
 
+	assignedAt    time.Duration
+	hasLoggedWait bool // for a call of Prepare or Discard
+
 	saved       Position
 	savedSeq    int   // the first heartbeat that can carry the last save
 	queuedSeq   int   // the first that could have carried an unacknowledged offset
@@ -50,6 +53,7 @@ func newOwnedShard(m *member, id string, start shardOffset) *ownedShard {
 		ownerEpoch:  start.OwnerEpoch,
 		member:      m,
 		lease:       m.lease,
+		assignedAt:  now(),
 		holds:       map[*handle]struct{}{},
 		saved:       decodeOffset(start),
 		rejectedSeq: -1,

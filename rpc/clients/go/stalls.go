@@ -53,27 +53,53 @@ func (m *member) stalledWork() []*handle {
 	return stalled
 }
 
-func (m *member) stallReports() map[string]stallReport {
-	stalled := m.stalledWork()
-	if started := m.locateNewStalls(stalled); len(started) > 0 {
-		m.log.Warn("stalled", "threshold", m.stallThreshold(), "shards", summarize(started))
+// longWaits returns the assigned shards that have waited too long for Prepare or Discard.
+func (m *member) longWaits() []*ownedShard {
+	threshold := m.stallThreshold()
+	if threshold == 0 {
+		return nil
 	}
 
+	var waiting []*ownedShard
+	for id, s := range m.shards {
+		if m.awaitedCall(id) != "" && now()-s.assignedAt > threshold {
+			waiting = append(waiting, s)
+		}
+	}
+	return waiting
+}
+
+func (m *member) stallReports() map[string]stallReport {
 	reports := map[string]stallReport{}
 	size := 0
+	add := func(s *ownedShard, silence time.Duration, location string) {
+		size += len(s.id) + len(location) + stallBytes
+		if size < maxFieldBytes {
+			reports[s.id] = stallReport{
+				OwnerEpoch: s.ownerEpoch,
+				SilentMs:   silence.Milliseconds(),
+				Location:   location,
+			}
+		}
+	}
+
+	stalled := m.stalledWork()
+	started := m.locateNewStalls(stalled)
 	for _, work := range stalled {
-		if !work.isStallLocated() {
-			continue // It waits for the next profile.
+		if work.isStallLocated() { // The others wait for the next profile.
+			add(work.ownedShard, work.silence(), work.location)
 		}
-		size += len(work.id) + len(work.location) + stallBytes
-		if size >= maxFieldBytes {
-			break
+	}
+	for _, s := range m.longWaits() {
+		call := m.awaitedCall(s.id)
+		add(s, now()-s.assignedAt, call)
+		if !s.hasLoggedWait {
+			s.hasLoggedWait = true
+			started = append(started, fmt.Sprintf("%s (%s)", s.id, call))
 		}
-		reports[work.id] = stallReport{
-			OwnerEpoch: work.ownerEpoch,
-			SilentMs:   work.silence().Milliseconds(),
-			Location:   work.location,
-		}
+	}
+	if len(started) > 0 {
+		m.log.Warn("stalled", "threshold", m.stallThreshold(), "shards", summarize(started))
 	}
 	return reports
 }

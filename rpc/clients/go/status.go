@@ -110,7 +110,7 @@ func (m *member) describe(status *Status) {
 	status.State = m.state()
 	status.LeaseValid = m.lease.permitsWork()
 	status.ShardCount = len(m.shards)
-	status.StalledShardCount = len(m.stalledWork())
+	status.StalledShardCount = len(m.stalledWork()) + len(m.longWaits())
 	for _, s := range m.shards {
 		if s.failures.isFailing() {
 			status.FailingShardCount++

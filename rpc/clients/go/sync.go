@@ -205,10 +205,12 @@ func (w *Worker) syncRepeatedly(ctx context.Context, config ShardSync) {
 	}
 	retryDelay := minSyncBackoff
 	for round := 1; ctx.Err() == nil; round++ {
+		stopWatching := w.watchCall("the sync of " + config.Topic)
 		err := isolate(func() error {
 			_, err := w.Client.SyncShards(ctx, config.Topic, config.List)
 			return err
 		})
+		stopWatching()
 		if round == 1 {
 			w.firstSyncs.Add(-1)
 		}

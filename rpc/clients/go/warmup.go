@@ -13,7 +13,10 @@ import (
 	"time"
 )
 
-const defaultPrepareTimeout = time.Minute
+const (
+	defaultPrepareTimeout = time.Minute
+	closeWarningDelay     = 2 * time.Second
+)
 
 // IncomingShard may move here. Another worker still owns it, so only read.
 type IncomingShard struct {
@@ -135,6 +138,21 @@ func (m *member) hasUnclaimedWarmup(id string) bool {
 	return w != nil && !w.isClaimed
 }
 
+// awaitedCall names the function that keeps an assigned shard from starting, if any does.
+func (m *member) awaitedCall(id string) string {
+	if !m.hasUnclaimedWarmup(id) {
+		return ""
+	}
+	switch m.warmups[id].phase {
+	case loading:
+		return "prepare"
+	case discarding:
+		return "discard"
+	default:
+		return ""
+	}
+}
+
 // claimWarmup passes what was prepared to the work. It returns false if the work must wait.
 func (m *member) claimWarmup(id string) bool {
 	if !m.hasUnclaimedWarmup(id) {
@@ -159,8 +177,19 @@ func (m *member) closeWarmups() {
 		w.isClaimed = false
 		m.dropWarmup(w)
 	}
+	warning := time.AfterFunc(closeWarningDelay, m.warnOfOpenWarmups)
+	defer warning.Stop()
 	for len(m.warmups) > 0 {
 		m.changed.Wait()
+	}
+}
+
+func (m *member) warnOfOpenWarmups() {
+	m.Lock()
+	defer m.Unlock()
+	if len(m.warmups) > 0 {
+		m.log.Warn("the worker cannot stop or rejoin until Prepare or Discard returns",
+			"shards", summarize(sortedKeys(m.warmups)))
 	}
 }
 

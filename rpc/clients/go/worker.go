@@ -109,17 +109,19 @@ type Worker struct {
 	// lease. Another worker may then work on them AT THE SAME TIME, so all writes must be fenced.
 	OnLeaseExpired func(shardIDs []string)
 
-	firstSyncs    atomic.Int32 // how many syncs are in their first round
-	isRunning     atomic.Bool
-	readiness     readiness
-	counters      counters
-	current       atomic.Pointer[member]
-	endState      atomic.Pointer[State] // set once the last membership has ended
-	lastError     atomic.Pointer[error]
-	textMaxBytes  atomic.Pointer[int] // the cluster's limit, once it is known
-	lastCallback  chan struct{}       // closed when all callbacks so far have returned
-	lingerUntil   time.Duration       // lingerTime after the last release
-	formerCluster string              // the last cluster on which the group had offsets
+	firstSyncs   atomic.Int32 // how many syncs are in their first round
+	isRunning    atomic.Bool
+	readiness    readiness
+	counters     counters
+	current      atomic.Pointer[member]
+	endState     atomic.Pointer[State] // set once the last membership has ended
+	lastError    atomic.Pointer[error]
+	textMaxBytes atomic.Pointer[int] // the cluster's limit, once it is known
+	lastCallback chan struct{}       // closed when all callbacks so far have returned
+
+	slowCallInterval time.Duration // Only tests set it.
+	lingerUntil      time.Duration // lingerTime after the last release
+	formerCluster    string        // the last cluster on which the group had offsets
 }
 
 // Run works until ctx ends, hands all shards over, and returns nil. It retries through outages.

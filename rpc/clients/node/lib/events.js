@@ -4,6 +4,7 @@
 const { toError } = require('./errors');
 
 const MAX_LOGGED_SHARDS = 10;
+const SLOW_CALL_MS = 60000;
 const ONLY_FAILED =
   'the worker is not ready, because its work has only ever failed. It becomes ready when work on ' +
   'a shard succeeds. If it has no shard left, fix the cause and restart it';
@@ -12,6 +13,7 @@ class Events {
   #logger;
   #queuedLogger;
   #options;
+  #quietUntil = new Map(); // for each subject of watch()
   lastError;
   firstSyncs = new Set(); // the entries of syncShards that are in their first round
 
@@ -55,11 +57,34 @@ class Events {
   async notify(name, values = [], fields = {}) {
     const callback = this.#options[name];
     try {
-      await callback?.(...values);
+      await this.watch(`the callback ${name}`, fields, callback?.(...values));
     } catch (error) {
       const subject = fields.shard ? `${name} of ${fields.shard}` : name;
       this.warnOfWork({ ...fields, err: toError(error) }, `${subject} failed`);
     }
+  }
+
+  // Awaits the result of a sync or a callback, and warns at intervals while it does not settle.
+  async watch(subject, fields, result) {
+    const beganAt = performance.now();
+    const timer = setInterval(() => this.#warnOfSlowCall(subject, fields, beganAt), SLOW_CALL_MS);
+    timer.unref();
+    try {
+      await result;
+    } finally {
+      clearInterval(timer);
+    }
+  }
+
+  #warnOfSlowCall(subject, fields, beganAt) {
+    // Thousands of calls of `unload` may hang for one reason.
+    if (performance.now() < (this.#quietUntil.get(subject) ?? 0)) {
+      return;
+    }
+    this.#quietUntil.set(subject, performance.now() + SLOW_CALL_MS / 2);
+    const seconds = Math.round((performance.now() - beganAt) / 1000);
+    const err = new Error(`${subject} has not returned for ${seconds} s`);
+    this.reportError({ ...fields, err }, 'a call is overdue');
   }
 
   announce(event, callbackName, ids) {

@@ -27,9 +27,7 @@ function buildHeartbeat(member, offsets, waitMs) {
     lag: bounded(shards.map((shard) => [shard.id, shard.lag])),
     time_lag_ms: bounded(shards.map((shard) => [shard.id, shard.timeLagMs])),
     failures: failureReports(shards),
-    stalled: bounded(
-      stallReports(member.execution.working, member.events, member.latest.stallThresholdMs),
-    ),
+    stalled: bounded(stallReports(member)),
     ready: member.warmup.readyIds(),
     ...member.standby.report(),
   };

@@ -120,7 +120,7 @@ class Member extends EventEmitter {
       leaseValid: this.lease.permitsWork(),
       shardCount: shards.length,
       failingShardCount: shards.filter((shard) => shard.failures.isFailing()).length,
-      stalledShardCount: stalledShards(this.execution.working, this.latest.stallThresholdMs).length,
+      stalledShardCount: stalledShards(this).length,
     };
   }
 

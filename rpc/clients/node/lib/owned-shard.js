@@ -17,6 +17,8 @@ class OwnedShard {
   work; // the Run of the latest call of the work, if any
   holds = new Set(); // the Run of each open hold
   failures = new Failures();
+  assignedAt = now();
+  hasLoggedWait = false; // for a call of `prepare` or `discard`
   restartAt = 0;
   isFinished = false;
   load;

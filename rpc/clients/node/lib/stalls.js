@@ -3,6 +3,7 @@
 
 const { CallSite } = require('./call-site');
 const { shardFields, summarize } = require('./events');
+const { now } = require('./time');
 
 const DEFAULT_STALL_MS = 60000;
 
@@ -46,31 +47,53 @@ class Activity {
   }
 }
 
-function stalledShards(working, stallThresholdMs = DEFAULT_STALL_MS) {
-  if (stallThresholdMs === 0) {
+const thresholdOf = (member) => member.latest.stallThresholdMs ?? DEFAULT_STALL_MS;
+
+// Returns the shards whose work is silent, or has not begun because of `prepare` or `discard`.
+function stalledShards(member) {
+  const thresholdMs = thresholdOf(member);
+  if (thresholdMs === 0) {
     return []; // The group has turned the check off.
   }
-  return [...working].filter((shard) => shard.work.activity.silentMs() > stallThresholdMs);
+  return [...member.shards.values()].filter((shard) => silenceOf(member, shard) > thresholdMs);
+}
+
+function silenceOf(member, shard) {
+  if (shard.isWorking()) {
+    return shard.work.activity.silentMs();
+  }
+  return member.warmup.awaitedCall(shard.id) ? Math.floor(now() - shard.assignedAt) : 0;
+}
+
+// Returns where the shard is stalled and whether that is new, and notes that it no longer is.
+function takeStall(member, shard) {
+  if (shard.isWorking()) {
+    const { activity } = shard.work;
+    const isNew = !activity.isLogged;
+    activity.isLogged = true;
+    return { location: activity.location(), isNew };
+  }
+  const isNew = !shard.hasLoggedWait;
+  shard.hasLoggedWait = true;
+  return { location: member.warmup.awaitedCall(shard.id), isNew };
 }
 
 // Returns the entries of a heartbeat's field `stalled`, and logs the stalls that are new.
-function stallReports(working, events, stallThresholdMs = DEFAULT_STALL_MS) {
+function stallReports(member) {
   const entries = [];
   const started = new Map(); // a description for each id
-  for (const { id, work, ownerEpoch } of stalledShards(working, stallThresholdMs)) {
-    const { activity } = work;
-    const silentMs = activity.silentMs();
-    const location = activity.location();
-    entries.push([id, { owner_epoch: ownerEpoch, silent_ms: silentMs, location }]);
-    if (!activity.isLogged) {
+  for (const shard of stalledShards(member)) {
+    const { id, ownerEpoch } = shard;
+    const { location, isNew } = takeStall(member, shard);
+    entries.push([id, { owner_epoch: ownerEpoch, silent_ms: silenceOf(member, shard), location }]);
+    if (isNew) {
       started.set(id, `${id} (${location ?? 'location unknown'})`);
-      activity.isLogged = true;
     }
   }
   if (started.size > 0) {
     const summary = summarize([...started.values()]);
-    const message = `stalled for more than ${stallThresholdMs} ms: ${summary}`;
-    events.warn(shardFields([...started.keys()]), message);
+    const message = `stalled for more than ${thresholdOf(member)} ms: ${summary}`;
+    member.events.warn(shardFields([...started.keys()]), message);
   }
   return entries;
 }

@@ -94,7 +94,8 @@ async function syncRepeatedly(client, entry, events, signal) {
   while (!signal.aborted) {
     let delayMs = intervalMs;
     try {
-      await client.syncShards(topic, list, { signal });
+      const round = client.syncShards(topic, list, { signal });
+      await events.watch(`the sync of ${topic}`, { topic }, round);
       backoffMs = MIN_BACKOFF_MS;
     } catch (thrown) {
       if (signal.aborted) {

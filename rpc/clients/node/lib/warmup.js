@@ -5,9 +5,11 @@
 // has left.
 
 const { toError } = require('./errors');
+const { shardFields, summarize } = require('./events');
 const { now } = require('./time');
 
 const LOG_INTERVAL_MS = 10000; // between two errors of a standby's loads
+const CLOSE_WARNING_MS = 2000;
 
 // What the calls of `prepare` have left for one shard. Each replaces that of the one before.
 class Copy {
@@ -81,6 +83,15 @@ exports.Warmup = class Warmup {
     return ids.length > 0 ? ids : undefined;
   }
 
+  // Names the function that keeps an assigned shard from starting, if any does.
+  awaitedCall(id) {
+    const copy = this.copies.get(id);
+    if (!copy || copy.isClaimed || copy.phase === 'idle') {
+      return undefined;
+    }
+    return copy.phase === 'loading' ? 'prepare' : 'discard';
+  }
+
   // Passes what was prepared to the work and the holds. Returns false if they must wait.
   claim(id) {
     const copy = this.copies.get(id);
@@ -103,9 +114,19 @@ exports.Warmup = class Warmup {
       copy.isClaimed = false;
     }
     this.update({}, {}, new Set());
+    const warning = setTimeout(() => this.#warnOfOpenCopies(), CLOSE_WARNING_MS);
     while (this.copies.size > 0) {
       await Promise.all(this.copies.values().map((copy) => copy.settled));
     }
+    clearTimeout(warning);
+  }
+
+  #warnOfOpenCopies() {
+    const ids = [...this.copies.keys()];
+    this.#member.events.warn(
+      shardFields(ids),
+      `the worker cannot stop or rejoin until prepare or discard returns for ${summarize(ids)}`,
+    );
   }
 
   start(id, { offset = 0, text = '', timestamp_ms: timestampMs, address }, { isWarmup }) {
@@ -137,7 +158,7 @@ exports.Warmup = class Warmup {
       await this.#member.options.prepare?.(shard);
       return true;
     } catch (error) {
-      if (isWarmup || this.#mayLog(shard)) {
+      if (!shard.signal.aborted && (isWarmup || this.#mayLog())) {
         const fields = { shard: shard.id, err: toError(error) };
         this.#member.events.warnOfWork(fields, `prepare of ${shard.id} failed`);
       }
@@ -146,8 +167,8 @@ exports.Warmup = class Warmup {
   }
 
   // Thousands of a standby's loads may keep failing for one reason.
-  #mayLog(shard) {
-    if (shard.signal.aborted || now() < this.#quietUntil) {
+  #mayLog() {
+    if (now() < this.#quietUntil) {
       return false;
     }
     this.#quietUntil = now() + LOG_INTERVAL_MS;

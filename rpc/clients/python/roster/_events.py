@@ -9,6 +9,7 @@ from typing import Any
 
 from ._log_queue import queued_log
 from ._runtime import log, spawn, without_exit
+from ._slow_calls import SlowCalls
 from ._warmup import IncomingShard
 
 ShardsCallback = Callable[[list[str]], object]
@@ -29,11 +30,12 @@ class Events:
     pending: queue.SimpleQueue[Callable[[], None] | None] = dataclasses.field(
         default_factory=queue.SimpleQueue
     )
+    slow_calls: SlowCalls = dataclasses.field(default_factory=SlowCalls)
 
     def assigned(self, shards: list[str]) -> None:
         if shards:
             queued_log.info("assigned: %s", summary(shards))
-            self.pending.put(lambda: self.call(self.on_assigned, sorted(shards)))
+            self.pending.put(lambda: self.notify(self.on_assigned, sorted(shards)))
 
     def revoked(self, owner_epochs: dict[str, int]) -> None:
         if owner_epochs:
@@ -41,9 +43,9 @@ class Events:
             self.pending.put(lambda: self.call_for_revoked(owner_epochs))
 
     def call_for_revoked(self, owner_epochs: dict[str, int]) -> None:
-        self.call(self.on_revoked, sorted(owner_epochs))
+        self.notify(self.on_revoked, sorted(owner_epochs))
         for shard_id, owner_epoch in owner_epochs.items():
-            self.call(self.unload, shard_id, owner_epoch)
+            self.notify(self.unload, shard_id, owner_epoch)
 
     def stalled(self, shards: list[str], stall_threshold_ms: int) -> None:
         if shards:
@@ -53,7 +55,7 @@ class Events:
 
     def leader_lost(self) -> None:
         queued_log.warning("lost the leader; work pauses unless the lease is renewed in time")
-        self.pending.put(lambda: self.call(self.on_leader_lost))
+        self.pending.put(lambda: self.notify(self.on_leader_lost))
 
     def lease_expired(self, shards: list[str]) -> None:
         # It must not wait for a slow callback.
@@ -67,6 +69,11 @@ class Events:
 
     def close(self) -> None:
         self.pending.put(None)
+
+    def notify(self, callback: Callable[..., object] | None, *arguments: object) -> None:
+        """Like call(), for the callbacks that run in order."""
+        with self.slow_calls.watch(f"the callback {callback!r}"):
+            self.call(callback, *arguments)
 
     def call(self, callback: Callable[..., object] | None, *arguments: object) -> None:
         """Runs an optional callback, and logs its error."""

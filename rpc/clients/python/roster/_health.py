@@ -7,6 +7,7 @@ import sys
 from typing import Any, NamedTuple
 
 from ._handle import Handle
+from ._owned_shard import OwnedShard
 from ._runtime import now
 from ._transport import Json
 lazy from ._member import Member
@@ -20,6 +21,14 @@ class Silence(NamedTuple):
     duration_ms: int  # 0 if the silence means nothing
     since: float
     task: asyncio.Task[Any] | None = None  # the silent one, if the work has several
+
+
+class Wait(NamedTuple):
+    """Of an assigned shard for its copy."""
+
+    shard: OwnedShard
+    call: str
+    duration_ms: int
 
 
 class Health:
@@ -36,7 +45,7 @@ class Health:
         lags = {shard.id: shard.lag for shard in shards if shard.lag is not None}
         time_lags = {each.id: each.time_lag_ms for each in shards if each.time_lag_ms is not None}
         fields = {
-            "stalled": bounded(self.stalls()),
+            "stalled": bounded(self.stalls() | self.report_waits()),
             "lag": bounded(lags),
             "time_lag_ms": bounded(time_lags),
         }
@@ -73,10 +82,35 @@ class Health:
         self.member.events.stalled(new_stalls, self.stall_threshold_ms)
         return stalls
 
+    def long_waits(self) -> list[Wait]:
+        waits = []
+        for shard in list(self.member.shards.values()):
+            call = self.member.warmup.awaited_call(shard.id)
+            duration_ms = int((now() - shard.assigned_at) * 1000)
+            if call and 0 < self.stall_threshold_ms < duration_ms:
+                waits.append(Wait(shard, call, duration_ms))
+        return waits
+
+    def report_waits(self) -> Json:
+        stalls: Json = {}
+        new_stalls = []
+        for shard, call, duration_ms in self.long_waits():
+            stalls[shard.id] = {
+                "owner_epoch": shard.owner_epoch,
+                "silent_ms": duration_ms,
+                "location": call,
+            }
+            if not shard.has_logged_wait:
+                shard.has_logged_wait = True
+                new_stalls.append(f"{shard.id} ({call})")
+        self.member.events.stalled(new_stalls, self.stall_threshold_ms)
+        return stalls
+
     def count_stalled(self) -> int:
         blocked_ms = self.loop_blocked_ms()
         executions = list(self.member.running.values())
-        return sum(self.is_stall(silence_of(each.handle, blocked_ms)) for each in executions)
+        silent = sum(self.is_stall(silence_of(each.handle, blocked_ms)) for each in executions)
+        return silent + len(self.long_waits())
 
     def is_stall(self, silence: Silence) -> bool:
         return 0 < self.stall_threshold_ms < silence.duration_ms

@@ -30,6 +30,7 @@ class Monitor:
             self.check_leader,
             self.check_lease,
             self.check_overdue,
+            self.check_slow_calls,
         )
         while not self.member.has_ended.wait(self.seconds_to_wait()):
             for check in checks:
@@ -115,6 +116,9 @@ class Monitor:
             self.warn_overdue("a hold", hold, f"It was taken at {origin}")
         for execution in late_calls[:MAX_LOGGED_SHARDS]:
             self.warn_overdue("the work", execution.handle, f"Its stack:\n{execution.stack()}")
+
+    def check_slow_calls(self) -> None:
+        self.member.events.slow_calls.check(self.member.history)
 
     def is_newly_overdue(self, handle: Handle) -> bool:
         if handle.may_run():

@@ -4,7 +4,7 @@ import os
 
 from ._errors import OffsetRejectedError, ShardLostError
 from ._lease import Lease
-from ._runtime import to_ms
+from ._runtime import now, to_ms
 from ._shard import Position
 from ._transport import Json
 lazy from ._handle import Handle
@@ -22,6 +22,8 @@ class OwnedShard:
         self.position = Position(start["offset"], start["text"], timestamp)
         self.member = member
         self.pid = os.getpid()
+        self.assigned_at = now()
+        self.has_logged_wait = False  # for a call of `prepare` or `discard`
 
         self.lease = member.lease  # the last one that has covered this shard and owner epoch
         self.work: Handle | None = None  # of the running call of the work function

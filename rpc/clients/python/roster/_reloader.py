@@ -29,6 +29,8 @@ def leave_in_parent(leave: Callable[[], None], stopping: threading.Event) -> Non
 
 
 def is_parent() -> bool:
+    if "werkzeug._reloader" not in sys.modules:
+        return False  # Collecting the stacks is costly, and production never imports this.
     innermost = sys._current_frames().get(threading.main_thread().ident or 0)
     if innermost is None:  # Under gevent, the id is that of a greenlet.
         return False

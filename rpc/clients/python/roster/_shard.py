@@ -4,13 +4,13 @@ import abc
 import asyncio
 import dataclasses
 import operator
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Coroutine
 from contextlib import AbstractContextManager
 from typing import Any
 
 from ._callers import outside_work
 from ._errors import ShardLostError
-from ._runtime import log, to_ms
+from ._runtime import log, to_ms, without_exit
 
 DEFAULT_TEXT_MAX_BYTES = 4096
 TIME_FRAMING_BYTES = 4  # A time is stored with the text, as its digits and this many bytes.
@@ -223,6 +223,17 @@ class AsyncShard(BaseShard):
         """Like `Shard.flush`, without blocking the event loop."""
 
 
+def start_without_exit[T](awaitable: Awaitable[T]) -> asyncio.Future[T]:
+    """Like ensure_future(), but a sys.exit() in the new task does not stop the event loop."""
+    if isinstance(awaitable, asyncio.Future):
+        return awaitable
+    task = asyncio.create_task(without_exit(lambda: awaitable))
+    if isinstance(awaitable, Coroutine):
+        # If the task is cancelled before it starts, Python would warn of a missing await.
+        task.add_done_callback(lambda _: awaitable.close())
+    return task
+
+
 async def await_until_stopped[T](
     shard: AsyncShard,
     awaitable: Awaitable[T],
@@ -230,7 +241,7 @@ async def await_until_stopped[T](
     idle: AbstractContextManager[None],
 ) -> T:
     with outside_work():
-        task = asyncio.ensure_future(awaitable)
+        task = start_without_exit(awaitable)
     try:
         if shard.is_mine():
             events: list[asyncio.Future[Any]] = [task, stopped]

@@ -6,12 +6,15 @@ import enum
 import random
 from collections.abc import Container
 
+from ._log_queue import queued_log
 from ._runtime import log, now, spawn
 from ._transport import Json
+lazy from ._events import summary
 lazy from ._member import Member
 
 MAX_DISCARD_THREADS = 16
 LOG_INTERVAL_S = 10  # between two errors of a standby's loads
+CLOSE_WARNING_S = 2
 
 
 class IncomingShard:
@@ -145,6 +148,13 @@ class Warmup:
     def is_unclaimed(self, shard_id: str) -> bool:
         return shard_id in self.copies and not self.copies[shard_id].is_claimed
 
+    def awaited_call(self, shard_id: str) -> str | None:
+        """Names the function that keeps an assigned shard from starting. It needs no lock."""
+        copy = self.copies.get(shard_id)
+        if copy is None or copy.is_claimed or copy.phase is Phase.IDLE:
+            return None
+        return "prepare" if copy.phase is Phase.LOADING else "discard"
+
     def claim(self, shard_id: str) -> bool:
         """Passes what was prepared to the work. Returns False if the work must wait."""
         if not self.is_unclaimed(shard_id):
@@ -186,14 +196,14 @@ class Warmup:
                 events.result_of(events.prepare, shard)
         except BaseException:
             has_failed = True
-            if is_warmup or self.may_log(shard):
+            if shard.is_pending() and (is_warmup or self.may_log()):
                 log.exception("the callback %r failed for %s", events.prepare, shard.id)
         with self.member.turn(), self.member.lock:
             self.end_load(copy, has_failed)
 
-    def may_log(self, shard: IncomingShard) -> bool:
+    def may_log(self) -> bool:
         """Thousands of a standby's loads may keep failing for one reason."""
-        if not shard.is_pending() or now() < self.quiet_until:
+        if now() < self.quiet_until:
             return False
         self.quiet_until = now() + LOG_INTERVAL_S
         return True
@@ -242,6 +252,12 @@ class Warmup:
             for copy in self.copies.values():
                 if copy.is_claimed:
                     self.drop_claimed(copy)
+            has_ended = member.changed.wait_for(lambda: not self.copies, CLOSE_WARNING_S)
+            if not has_ended:
+                queued_log.warning(
+                    "the worker cannot stop or rejoin until prepare or discard returns for %s",
+                    summary(self.copies),
+                )
         while True:
             with member.lock:
                 member.changed.wait_for(lambda: self.discards or not self.copies)

@@ -432,28 +432,23 @@ class Worker:
     def _run_own_loop(self) -> None:
         with asyncio.Runner() as runner:
             loop = runner.get_loop()
-            sessions = loop.create_task(self._await_sessions())
-            while not sessions.done():
+            loop.set_default_executor(DaemonExecutor())
+            self._events.loop = loop
+            ended = loop.create_future()  # The work could cancel a task, through all_tasks().
+
+            def run() -> None:
                 try:
-                    loop.run_until_complete(sessions)
+                    self._run_sessions()
+                finally:
+                    loop.call_soon_threadsafe(ended.set_result, None)
+
+            spawn("sessions", run)  # to_thread() would occupy a thread that the work needs.
+            while not ended.done():
+                try:
+                    loop.run_until_complete(ended)
                 except SystemExit, KeyboardInterrupt:
                     # In any task that the work has started, these stop the loop of all shards.
                     log.exception("a task of the work has tried to exit")
-
-    async def _await_sessions(self) -> None:
-        loop = asyncio.get_running_loop()
-        loop.set_default_executor(DaemonExecutor())
-        self._events.loop = loop
-        ended = asyncio.Event()
-
-        def run() -> None:
-            try:
-                self._run_sessions()
-            finally:
-                loop.call_soon_threadsafe(ended.set)
-
-        spawn("sessions", run)  # With to_thread(), it would occupy a thread that the work needs.
-        await ended.wait()
 
     def _run_sessions(self) -> None:
         """Joins again whenever the member was removed, until stop() or a fatal error."""
@@ -480,7 +475,9 @@ class Worker:
             self._error = error
             self._stopping.set()
         self._events.close()
-        callbacks.join()
+        while callbacks.is_alive():
+            callbacks.join(_watchdog.POLL_S)
+            self._events.slow_calls.check(self._history)  # The monitor has ended.
         queued_log.flush()
 
     def _linger(self) -> None:
@@ -496,7 +493,8 @@ class Worker:
         backoff_s = BACKOFF_S
         while not stopping.is_set():
             try:
-                self._client.sync_shards(topic, lambda: self._events.result_of(list_shards))
+                with self._events.slow_calls.watch(f"the sync of {topic}"):
+                    self._client.sync_shards(topic, lambda: self._events.result_of(list_shards))
             except BaseException as error:
                 if stopping.is_set():
                     return  # The application may have closed its database or event loop.

@@ -83,3 +83,32 @@ def test_a_callback_does_not_stop_the_loop_of_the_application(client, caplog):
 
     asyncio.run(main())
     assert "sys.exit(3)" in caplog.text
+
+
+def test_an_exit_in_wait_for_does_not_stop_the_loop_of_the_application(client, caplog):
+    async def work(shard):
+        await shard.wait_for(exit_now())
+
+    async def main():
+        async with new_worker(client, work) as worker:
+            await asyncio.to_thread(wait_until, lambda: worker.status().failure_count)
+
+    asyncio.run(main())
+    assert "sys.exit(3)" in caplog.text
+
+
+def test_work_that_cancels_all_tasks_does_not_end_the_worker(client):
+    calls = []
+
+    async def work(shard):
+        if shard.name == "alice":
+            calls.append(shard)
+            if len(calls) == 1:
+                for task in asyncio.all_tasks():
+                    task.cancel()
+        while await shard.sleep(0.1):
+            await shard.flush()
+
+    with new_worker(client, work) as worker:
+        wait_until(lambda: len(calls) > 1 or worker.status().state == "stopped")
+    assert len(calls) > 1

@@ -4,6 +4,8 @@ import java.lang.System.Logger.Level;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.ObjLongConsumer;
 
@@ -14,6 +16,7 @@ import java.util.function.ObjLongConsumer;
 final class Events {
   static final int MAX_LOGGED_SHARDS = 10;
 
+  final SlowCalls slowCalls = new SlowCalls();
   volatile Throwable lastError;
 
   private final String prefix;
@@ -57,20 +60,25 @@ final class Events {
   }
 
   void assigned(Collection<String> ids) {
-    announce("assigned ", sorted(ids), onAssigned);
+    announce("assigned ", sorted(ids), "onAssigned", onAssigned);
   }
 
   void revoked(List<OwnedShard> shards) {
-    announce("revoked ", shards.stream().map(shard -> shard.id).sorted().toList(), onRevoked);
+    var ids = shards.stream().map(shard -> shard.id).sorted().toList();
+    announce("revoked ", ids, "onRevoked", onRevoked);
     if (unload != null && !shards.isEmpty()) {
-      enqueue(() -> shards.forEach(shard -> call(() -> unload.accept(shard.id, shard.ownerEpoch))));
+      enqueue(() -> shards.forEach(this::callUnload));
     }
+  }
+
+  private void callUnload(OwnedShard shard) {
+    watch("unload", () -> unload.accept(shard.id, shard.ownerEpoch));
   }
 
   void leaderLost(Response response) {
     warn("lost the leader: " + response);
     if (onLeaderLost != null) {
-      enqueue(onLeaderLost);
+      enqueue(() -> watch("onLeaderLost", onLeaderLost));
     }
   }
 
@@ -78,7 +86,7 @@ final class Events {
     LogQueue.SHARED.log(Level.ERROR, prefix + "the worker has failed", error);
     LogQueue.SHARED.flush(); // The callback may end the process.
     if (onFailure != null) {
-      enqueue(() -> onFailure.accept(error));
+      enqueue(() -> watch("onFailure", () -> onFailure.accept(error)));
     }
   }
 
@@ -95,7 +103,17 @@ final class Events {
   }
 
   void awaitCallbacks() {
-    lastCallback.join();
+    while (!lastCallback.isDone()) {
+      lastCallback.copy().completeOnTimeout(null, 1, TimeUnit.SECONDS).join();
+      warnOfSlowCalls(Clock.nowMs()); // The member's monitor has ended.
+    }
+  }
+
+  void warnOfSlowCalls(long nowMs) {
+    for (var warning : slowCalls.takeWarnings(nowMs)) {
+      lastError = new TimeoutException(warning);
+      warn(warning);
+    }
   }
 
   /** Lists the first few ids, and counts the rest. */
@@ -111,13 +129,24 @@ final class Events {
     return ids.stream().sorted().toList();
   }
 
-  private void announce(String event, List<String> ids, Consumer<List<String>> callback) {
+  private void announce(
+      String event, List<String> ids, String name, Consumer<List<String>> callback) {
     if (ids.isEmpty()) {
       return;
     }
     info(event + summarize(ids));
     if (callback != null) {
-      enqueue(() -> callback.accept(ids));
+      enqueue(() -> watch(name, () -> callback.accept(ids)));
+    }
+  }
+
+  /** Like call(), for the callbacks that run in order. */
+  private void watch(String name, Runnable callback) {
+    var watched = slowCalls.begin("the callback " + name);
+    try {
+      call(callback);
+    } finally {
+      slowCalls.end(watched);
     }
   }
 

@@ -104,7 +104,7 @@ final class Member {
     hasJoined = isRejoin;
     warmup = new Warmup(this);
     standby = new Standby(this, warmup);
-    stalls = new Stalls(context);
+    stalls = new Stalls(context, warmup);
     slowStops = new SlowStops(events);
     path = "/v1/groups/%s/members/%s".formatted(Nodes.quote(context.group), UUID.randomUUID());
     var leavePath = path + "?restart_timeout_ms=" + context.restartTimeoutMs;
@@ -179,7 +179,7 @@ final class Member {
   synchronized Snapshot snapshot() {
     int failing =
         (int) shards.values().stream().filter(shard -> shard.work.failures.isFailing()).count();
-    int stalled = Stalls.count(shards.values(), stallThresholdMs());
+    int stalled = stalls.count(shards.values(), stallThresholdMs());
     return new Snapshot(state(), lease.permitsWork(), shards.size(), failing, stalled);
   }
 
@@ -365,6 +365,7 @@ final class Member {
       synchronized (this) {
         long nowMs = Clock.nowMs();
         countContactLoss();
+        events.warnOfSlowCalls(nowMs);
         slowStops.check(shards.values(), nowMs);
         deadlines.refreshNames();
         deadlines.reportExpired(nowMs);

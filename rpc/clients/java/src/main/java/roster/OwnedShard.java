@@ -22,6 +22,8 @@ final class OwnedShard {
   final String id;
   final long ownerEpoch;
   final ShardWork work; // never started if the worker has no work function
+  final long assignedAtMs = Clock.nowMs();
+  boolean hasLoggedWait; // for a call of prepare or discard
   volatile Double load; // null unless reported
   volatile Long lag; // null unless reported
   volatile Long timeLagMs; // null unless reported

@@ -20,7 +20,7 @@ record PeriodicSync(String topic, long intervalMs, Round round) {
     while (!isShutdown.getAsBoolean()) {
       long delayMs = intervalMs;
       try {
-        round.run(new ShardSync(new TopicShards(context.nodes, topic)));
+        runRound(context);
         backoffMs = MIN_BACKOFF_MS;
       } catch (Throwable error) {
         if (isShutdown.getAsBoolean()) {
@@ -34,6 +34,15 @@ record PeriodicSync(String topic, long intervalMs, Round round) {
       }
       context.unsyncedTopics.remove(topic);
       sleep(delayMs, isShutdown);
+    }
+  }
+
+  private void runRound(WorkerContext context) throws Exception {
+    var watched = context.events.slowCalls.begin("the sync of " + topic);
+    try {
+      round.run(new ShardSync(new TopicShards(context.nodes, topic)));
+    } finally {
+      context.events.slowCalls.end(watched);
     }
   }
 

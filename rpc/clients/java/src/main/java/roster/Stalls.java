@@ -22,6 +22,8 @@ final class Stalls {
     }
   }
 
+  private record Entry(OwnedShard shard, long silentMs, String location) {}
+
   static final long DEFAULT_THRESHOLD_MS = 60_000;
 
   private static final long DUMP_INTERVAL_MS = 1000; // A thread dump stops all threads.
@@ -29,21 +31,65 @@ final class Stalls {
   private static final int ENTRY_BYTES = 75; // without its strings
 
   private final WorkerContext context;
+  private final Warmup warmup;
   private long nextDumpAtMs;
 
-  Stalls(WorkerContext context) {
+  Stalls(WorkerContext context, Warmup warmup) {
     this.context = context;
+    this.warmup = warmup;
   }
 
   /** Returns a heartbeat's "stalled". */
   Map<String, Object> report(Collection<OwnedShard> shards, long thresholdMs) {
     var stalled = find(shards, thresholdMs);
     locateNewStalls(stalled, thresholdMs);
-    return toEntries(stalled.stream().filter(Silence::isLocated).toList());
+    var entries = new ArrayList<Entry>();
+    for (var silence : stalled) {
+      if (silence.isLocated()) {
+        var work = silence.work();
+        entries.add(new Entry(work.shard, silence.durationMs(), work.lastStall.location()));
+      }
+    }
+    var waits = findWaits(shards, thresholdMs);
+    logNewWaits(waits, thresholdMs);
+    entries.addAll(waits);
+    return toFields(entries);
   }
 
-  static int count(Collection<OwnedShard> shards, long thresholdMs) {
-    return find(shards, thresholdMs).size();
+  int count(Collection<OwnedShard> shards, long thresholdMs) {
+    return find(shards, thresholdMs).size() + findWaits(shards, thresholdMs).size();
+  }
+
+  /** Returns the assigned shards that have waited too long for prepare or discard. */
+  private List<Entry> findWaits(Collection<OwnedShard> shards, long thresholdMs) {
+    if (thresholdMs == 0) {
+      return List.of();
+    }
+    var waits = new ArrayList<Entry>();
+    for (var shard : shards) {
+      var call = warmup.awaitedCall(shard.id);
+      if (call.isEmpty()) {
+        continue;
+      }
+      long waitedMs = Clock.nowMs() - shard.assignedAtMs;
+      if (waitedMs > thresholdMs) {
+        waits.add(new Entry(shard, waitedMs, call.get()));
+      }
+    }
+    return waits;
+  }
+
+  private void logNewWaits(List<Entry> waits, long thresholdMs) {
+    var descriptions = new ArrayList<String>();
+    for (var entry : waits) {
+      if (!entry.shard().hasLoggedWait) {
+        entry.shard().hasLoggedWait = true;
+        descriptions.add(entry.shard().id + " (" + entry.location() + ")");
+      }
+    }
+    if (!descriptions.isEmpty()) {
+      warn(descriptions, thresholdMs);
+    }
   }
 
   /** With a threshold of 0, no work is stalled. */
@@ -77,27 +123,29 @@ final class Stalls {
       descriptions.add(silence.work().id() + " (" + location + ")");
     }
     nextDumpAtMs = Clock.nowMs() + DUMP_INTERVAL_MS;
+    warn(descriptions, thresholdMs);
+  }
+
+  private void warn(List<String> descriptions, long thresholdMs) {
     context.events.warn(
         "stalled for more than " + thresholdMs + " ms: " + Events.summarize(descriptions));
   }
 
-  private static Map<String, Object> toEntries(List<Silence> stalled) {
-    var entries = new HashMap<String, Object>();
+  private static Map<String, Object> toFields(List<Entry> entries) {
+    var fields = new HashMap<String, Object>();
     int bytes = 0;
-    for (var silence : stalled) {
-      var work = silence.work();
-      var location = work.lastStall.location();
-      bytes += work.id().length() + location.length() + ENTRY_BYTES;
+    for (var entry : entries) {
+      bytes += entry.shard().id.length() + entry.location().length() + ENTRY_BYTES;
       if (bytes >= MAX_REPORT_BYTES) {
         break;
       }
-      var entry = new HashMap<String, Object>();
-      entry.put("owner_epoch", work.ownerEpoch());
-      entry.put("silent_ms", silence.durationMs());
-      entry.put("location", location);
-      entries.put(work.id(), entry);
+      var field = new HashMap<String, Object>();
+      field.put("owner_epoch", entry.shard().ownerEpoch);
+      field.put("silent_ms", entry.silentMs());
+      field.put("location", entry.location());
+      fields.put(entry.shard().id, field);
     }
-    return entries;
+    return fields;
   }
 
   /** Names the innermost frame whose package begins like that of the work. */

@@ -3,6 +3,7 @@ package roster;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import roster.Copy.Phase;
@@ -16,6 +17,7 @@ import roster.Copy.Phase;
 final class Warmup {
   private static final int MAX_DISCARD_THREADS = 16;
   private static final long LOG_INTERVAL_MS = 10_000; // between two errors of a standby's loads
+  private static final long CLOSE_WARNING_MS = 2000;
 
   final Map<String, Copy> copies = new HashMap<>();
 
@@ -102,6 +104,18 @@ final class Warmup {
     return copies.containsKey(id) && !copies.get(id).isClaimed;
   }
 
+  /** Names the function that keeps an assigned shard from starting, if any does. */
+  Optional<String> awaitedCall(String id) {
+    if (!isPending(id)) {
+      return Optional.empty();
+    }
+    return switch (copies.get(id).phase) {
+      case LOADING -> Optional.of("prepare");
+      case DISCARDING -> Optional.of("discard");
+      case IDLE -> Optional.empty();
+    };
+  }
+
   /** Passes what was prepared to the work and the holds. Returns false if they must wait. */
   boolean claim(String id) {
     if (!isPending(id)) {
@@ -123,6 +137,15 @@ final class Warmup {
   void close() throws InterruptedException {
     copies.values().forEach(copy -> copy.isClaimed = false);
     update(Map.of(), Map.of(), Set.of());
+    long warnAtMs = Clock.nowMs() + CLOSE_WARNING_MS;
+    while (!copies.isEmpty() && Clock.nowMs() < warnAtMs) {
+      member.wait(Math.max(warnAtMs - Clock.nowMs(), 1));
+    }
+    if (!copies.isEmpty()) {
+      member.context.events.warn(
+          "the worker cannot stop or rejoin until prepare or discard returns for "
+              + Events.summarize(copies.keySet()));
+    }
     while (!copies.isEmpty()) {
       member.wait();
     }
@@ -136,7 +159,7 @@ final class Warmup {
       }
       hasSucceeded = true;
     } catch (Throwable error) {
-      if (isWarmup || mayLog(shard)) {
+      if (shard.isPending() && (isWarmup || mayLog())) {
         member.context.events.warnNow("could not prepare " + shard.id(), error);
       }
     }
@@ -153,8 +176,8 @@ final class Warmup {
   }
 
   /** Thousands of a standby's loads may keep failing for one reason. */
-  private boolean mayLog(IncomingShard shard) {
-    if (!shard.isPending() || Clock.nowMs() < quietUntilMs) {
+  private boolean mayLog() {
+    if (Clock.nowMs() < quietUntilMs) {
       return false;
     }
     quietUntilMs = Clock.nowMs() + LOG_INTERVAL_MS;
