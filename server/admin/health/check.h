@@ -160,8 +160,6 @@ struct check {
     bool is_settled;         /* the members have been the same for longer than a step of a deploy */
     bool has_present_member; /* one that is not away */
     /* From check_departure(). */
-    uint64_t pause_reason_hash; /* of the first paused shard */
-    bool has_several_pause_reasons;
     bool were_consumers_closed; /* the group has no offsets, and is empty on purpose */
     bool has_last_departed;     /* the last present member has, since the previous check */
     /* From check_shards(). */
@@ -184,6 +182,9 @@ struct check {
 
     /* From check_shards() too: a classic member owns a shard of a topic that it does not read. */
     bool has_unsubscribed_owner;
+    /* From there too: the reasons of the paused shards. */
+    uint64_t pause_reason_hash; /* of the first paused shard */
+    bool has_several_pause_reasons;
 
     /* From check_requirements_topic(). */
     struct offers *offers;     /* in the arena; NULL: no topic has needed any */
