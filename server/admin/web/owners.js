@@ -125,8 +125,8 @@ function showEnd({ member, ended_at, end_cause, end_caused_by }) {
   return ended_at === null ? 'now' : showChange(ended_at, end_cause, end_caused_by ?? member);
 }
 
-/** @param {History} history */
-function showHistory({ owners, complete_since_at: since }) {
+/** @param {Owner[]} owners */
+function showHistory(owners) {
   /** @type {Record<string, (owner: Owner) => unknown>} */
   const columns = {
     Owner: (owner) => who(owner.member),
@@ -134,10 +134,7 @@ function showHistory({ owners, complete_since_at: since }) {
     Until: showEnd,
     'Owner epoch.wide.faint': (owner) => String(owner.owner_epoch ?? ''),
   };
-  return [
-    table(owners, columns, 'No change of owner is recorded.'),
-    since && h('p.pager.faint', 'The record begins at ', dateTime(since), '.'),
-  ];
+  return table(owners, columns);
 }
 
 /**
@@ -148,10 +145,12 @@ function showHistory({ owners, complete_since_at: since }) {
 export function showOwners(row, history, rebalances) {
   // The rebalances may know of owners from before the record.
   const hasOwners = history.owners.length > 0;
+  const since = history.complete_since_at;
   return h(
     'section.owners',
     h('h2', 'Recent owners'),
     (!history.recording || !hasOwners) && showMoves(row, rebalances),
-    hasOwners && showHistory(history),
+    hasOwners && showHistory(history.owners),
+    since && h('p.pager.faint', 'The record begins at ', dateTime(since), '.'),
   );
 }

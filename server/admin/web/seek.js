@@ -35,7 +35,12 @@ import { BOXES } from './wording.js';
 /**
  * The seek of one dialog. It keeps its [id] until its outcome is known, so that the node applies it
  * only once, however often it is sent.
- * @typedef {{noun: string, group: Group, shard: string, id: string}} Seek
+ * @typedef {object} Seek
+ * @property {string} noun
+ * @property {Group} group
+ * @property {string} shard
+ * @property {string} id
+ * @property {boolean} [hasRemovedOwner] in any attempt
  */
 
 const POLL_MS = 250;
@@ -212,14 +217,16 @@ function failureOf({ status }, owner, hasRemovedOwner) {
 async function run(seek, position, options, progress) {
   const begun = await begin(seek, bodyOf(seek, position, options), progress);
   // The node removes the owner when the seek begins, and no end of the seek takes that back.
-  const hasRemovedOwner = options.remove_owner && Boolean(begun.offsets[0]?.owner);
+  seek.hasRemovedOwner ||= options.remove_owner && Boolean(begun.offsets[0]?.owner);
+  const { hasRemovedOwner } = seek;
   const { state, owner } = await awaitEnd(seek, begun, hasRemovedOwner, progress);
   const isReplaced = state.id !== seek.id;
   seek.id = newId();
   resetSparklines();
 
   if (isReplaced) {
-    throw new Error(REPLACED);
+    const removal = hasRemovedOwner ? ` The owner was removed. ${REMOVED_OWNER}` : '';
+    throw new Error(REPLACED + removal);
   }
   if (state.status !== 'done') {
     throw new Error(failureOf(state, owner, hasRemovedOwner));

@@ -116,13 +116,13 @@ export function optionBoxes(shard) {
 
 /** @param {Shard} shard */
 export function seekFields(shard) {
-  // A worker that uses only offsets would ignore a start time.
-  const hasCursor = cursorOf(shard) !== undefined;
+  // A worker that uses only offsets would ignore a start time. Before a commit, nobody can tell.
+  const mayUseTime = cursorOf(shard) !== undefined || shard.committed === null;
   return [
     field('New offset', 'committed', { inputmode: 'numeric', placeholder: shard.committed }),
     field('Or where it was at a time', 'time', { placeholder: TIME_EXAMPLE }),
     field("Or a worker's cursor", 'cursor', { placeholder: shard.cursor ?? '' }),
-    hasCursor && field('Or a start time for the worker', 'start', { placeholder: TIME_EXAMPLE }),
+    mayUseTime && field('Or a start time for the worker', 'start', { placeholder: TIME_EXAMPLE }),
     optionBoxes(shard),
   ];
 }

@@ -1,6 +1,7 @@
 // @ts-check
 // The position of a shard at a time, as `rosterctl group seek --to TIME` finds it.
 import { call, parameters } from './api.js';
+import { cursorOf } from './components.js';
 
 /** @typedef {import('./seek_form.js').Position} Position */
 /** @typedef {import('./seek_form.js').Shard} Shard */
@@ -30,9 +31,15 @@ async function offsetInKafka({ topic, partition }, timestamp_ms) {
  * @param {Shard} shard
  * @param {string} timestamp_ms
  */
-async function committedOffset(groupPath, { shard }, timestamp_ms) {
-  const { offsets } = await get(`${groupPath}/offsets`, { shard, timestamp_ms });
+async function committedOffset(groupPath, shard, timestamp_ms) {
+  const { offsets } = await get(`${groupPath}/offsets`, { shard: shard.shard, timestamp_ms });
   const offset = offsets[0]?.committed_then ?? null;
+  if (offset === null && cursorOf(shard) !== undefined) {
+    throw new Error(
+      "The shard's position is a cursor or a start time, and no offset can replace that. " +
+        'Nothing was changed. Enter a start time for the worker instead.',
+    );
+  }
   if (offset === null) {
     throw new Error(
       'The group had no offset at that time, or it is no longer retained. Nothing was changed. ' +

@@ -109,6 +109,18 @@ function showProperties(row, policy) {
   });
 }
 
+async function readOwners(path, id) {
+  try {
+    return await read(`${path}/owner-history/${id}`);
+  } catch (error) {
+    // In a rolling upgrade, the leader may lack this route. A missing shard has another code.
+    if (error instanceof RequestError && error.cause === 'INVALID_REQUEST') {
+      return { owners: [], recording: false, complete_since_at: null };
+    }
+    throw error;
+  }
+}
+
 export async function shard(cluster, route) {
   const path = groupPath();
   const nowMs = cluster.nowMs;
@@ -119,7 +131,7 @@ export async function shard(cluster, route) {
   ]);
   const row = page.shards[0];
   const group = currentGroup(page.group);
-  const history = await read(`${path}/owner-history/${row.shard}`);
+  const history = await readOwners(path, row.shard);
 
   giveLabels([
     row.owner,

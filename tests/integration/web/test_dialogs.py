@@ -108,6 +108,27 @@ class Seeks(Case):
         self.submit()
         self.sees("dialog .error", "No offset was changed, but the shards' owners were removed.")
 
+    def test_a_later_attempt_and_a_replaced_seek_mention_the_removal(self):
+        self.begin_to_remove_the_owner()
+        self.submit(committed="5")
+        self.tab.click("dialog [name='Cancel the seek']")
+        self.sees("dialog .error", "is cancelled.")
+        self.tab.click("input[name=remove]")
+        self.submit()
+        self.sees("dialog output", "The owner was removed.")
+        self.intercept("return Response.json({ ...(await (await send()).json()), id: 'other' })")
+        self.sees("dialog .error", "Check the offset. The owner was removed.")
+
+    def test_a_start_time_is_offered_for_a_new_shard_and_advised_for_a_cursor(self):
+        self.settle([worker := worker_api.Member(self.cluster)], [2])
+        self.open(SHARD)
+        self.press("Seek", start="2020-01-01T00:00Z")
+        self.send_heartbeats_until(worker, "dialog h2", "was set to 2020-01-01")
+        self.tab.click("dialog[open] [name=Close]")
+        self.sees("main .properties", "2020-01-01")
+        self.press("Seek", time="2020-01-01T00:00Z")
+        self.sees("dialog .error", "Enter a start time for the worker instead.")
+
     def test_a_lost_response_loses_no_undo(self):
         self.set_offset(1700)
         self.open(SHARD)

@@ -30,6 +30,21 @@ class History(page.Case):
         self.sees(".owners", "The record begins at ")
         self.check_layout("owner-history")
 
+    def test_a_shard_without_a_change_says_where_the_record_begins(self):
+        self.own_and_leave("one")
+        self.cluster.create_topic("idle", 1)
+        offsets = [{"topic": "idle", "partition": 0, "offset": 1}]
+        self.api("POST", "groups/g/seek", {"offsets": offsets})
+        self.open("view=shard&group=g&shard=idle/0")
+        self.sees(".owners", "The record begins at ")
+
+    def test_a_leader_without_the_owner_history_shows_the_moves(self):
+        self.own_and_leave("one")
+        self.open("view=group&group=g")
+        self.intercept("return original(target.replace('owner-history', 'unknown'), options)")
+        self.tab.click(".shards a[href*='view=shard']")
+        self.sees(".owners th", "Moved")
+
     def test_the_timeline_says_where_it_ends_and_shows_all(self):
         for n in range(11):
             self.own_and_leave(f"w{n}")
