@@ -394,7 +394,7 @@ static void write_finding(struct buf *out,
     for (int32_t i = 0; i < finding->members_count; i++) {
         const struct member *member = group_member_by_id(group, finding->members[i]);
         if (member != NULL) {
-            json_writer_text(out, rebalance_history_name(member));
+            json_writer_text(out, rebalance_history_recorded_name(member));
         }
     }
     json_writer_end_array(out);

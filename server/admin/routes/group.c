@@ -48,7 +48,7 @@ static bool matches_filter(const struct exchange *exchange, const struct member 
     if (!member_is_named(member, query->member)) {
         return false;
     }
-    if (search_finds(query->search, rebalance_history_name(member), yield)) {
+    if (search_finds(query->search, rebalance_history_recorded_name(member), yield)) {
         return true;
     }
     if (search_finds(query->search, member->client_id, yield)) {

@@ -230,7 +230,7 @@ static void find_awaited(struct exchange *exchange,
                 arena_copy(&exchange->arena, shard_names_label(topic, range->first).name);
         }
     }
-    entry->awaited_member = arena_copy(&exchange->arena, rebalance_history_name(member));
+    entry->awaited_member = arena_copy(&exchange->arena, rebalance_history_recorded_name(member));
 }
 
 void group_history_respond(struct exchange *exchange, const void *response)

@@ -84,7 +84,7 @@ static void copy_member(struct overview *view,
     struct arena *arena = &view->exchange->arena;
     struct block block = {
         .member = member->id,
-        .name = arena_copy(arena, rebalance_history_name(member)),
+        .name = arena_copy(arena, rebalance_history_recorded_name(member)),
         .member_id = arena_copy(arena, member->member_id),
         .client_id = SPAN_NULL,
         .host = SPAN_NULL,

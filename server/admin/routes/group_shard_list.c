@@ -389,7 +389,7 @@ static void write_owner(struct buf *out, const char *name, const struct row *row
     }
 
     json_writer_set_object(out, name);
-    json_writer_set_text(out, "display_name", rebalance_history_name(row->owner));
+    json_writer_set_text(out, "display_name", rebalance_history_recorded_name(row->owner));
     json_writer_set_text(out, "member_id", row->owner->member_id);
     json_writer_set_text(out, "host", client_host_address(row->owner->client_host));
     if (consumer_is_worker(row->owner)) {

@@ -22,6 +22,7 @@ enum { RANGES_PER_COPY = 8192 };
 struct member_copy {
     uint64_t group, id;
     struct span member_id, instance_id, client_id, host;
+    struct span former_name; /* of a fenced member; null: none */
     int32_t session_timeout_ms, rebalance_timeout_ms, epoch;
     bool is_leader, is_classic;
 
@@ -66,7 +67,7 @@ bool member_is_named(const struct member *member, struct span name)
         return false;
     }
     return span_equal(name, member->member_id) ||
-           span_equal(name, rebalance_history_name(member)) || has_label(member, name);
+           span_equal(name, rebalance_history_recorded_name(member)) || has_label(member, name);
 }
 
 /* ---- The copy ---- */
@@ -244,6 +245,8 @@ const struct member_copy *member_copy(struct arena *arena,
 {
     const struct group *group = slot->committed;
     struct member_copy *copy = arena_alloc_raw(arena, sizeof *copy);
+    struct span former_name =
+        member->consumer != nullptr ? member->consumer->former_name : SPAN_NULL;
     *copy = (struct member_copy){
         .group = group->id,
         .id = member->id,
@@ -252,6 +255,7 @@ const struct member_copy *member_copy(struct arena *arena,
         .failures = member_view_failures(slot, member),
         .member_id = arena_copy(arena, member->member_id),
         .instance_id = arena_copy(arena, member->instance_id),
+        .former_name = arena_copy(arena, former_name),
         .client_id = arena_copy(arena, member->client_id),
         .host = arena_copy(arena, client_host_address(member->client_host)),
         .session_timeout_ms = member->session_timeout_ms,
@@ -485,6 +489,9 @@ int32_t member_respond(struct exchange *exchange, const struct member_copy *memb
     if (member->standby_count >= 0) {
         json_writer_set_number(out, "standby_count", member->standby_count);
         json_writer_set_number(out, "ready_standby_count", member->ready_standby_count);
+    }
+    if (member->former_name.len > 0) {
+        json_writer_set_text(out, "former_name", member->former_name);
     }
     if (!span_is_null(member->process)) {
         json_writer_set_text(out, "process", member->process);

@@ -65,7 +65,7 @@ int32_t placement_fields_set_standbys(struct buf *out,
         const struct range *copy =
             ranges_find(view.ready.ranges, view.ready.count, topic, partition);
         json_writer_begin_object(out);
-        json_writer_set_text(out, "display_name", rebalance_history_name(member));
+        json_writer_set_text(out, "display_name", rebalance_history_recorded_name(member));
         json_writer_set_text(out, "member_id", member->member_id);
         json_writer_set_bool(out, "ready", copy != nullptr);
         json_writer_end_object(out);

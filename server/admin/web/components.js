@@ -267,7 +267,12 @@ const ID_SUFFIX_LENGTH = 6;
 let colours = new Map(); // by member name
 
 export const nameOf = (member) =>
-  member.display_name || member.name || member.instance_id || member.process || member.member_id;
+  member.display_name ||
+  member.name ||
+  member.instance_id ||
+  member.former_name ||
+  member.process ||
+  member.member_id;
 export const colourOf = (name) => (colours.has(name) ? `colour${colours.get(name)}` : '');
 
 // Forgets the members that are not in [names], and gives each new one the least used colour.

@@ -31,7 +31,6 @@ import { sparklines } from './sparkline.js';
 import { topicLink } from './topics.js';
 
 const ROWS = 8;
-const NAMESAKES_MAX = 100; // workers without a name go by their process, which they can share
 const STATES = { revoking: 'Revoking', waiting: 'Awaits shards', fenced: 'Removed', away: 'Away' };
 const ROLES = { spare: 'Spare', draining: 'Draining', drained: 'Drained' };
 const PROTOCOLS = {
@@ -148,13 +147,14 @@ function showProperties(member) {
   });
 }
 
-// Returns {group, found}. The member that has the name now comes before the one that had it.
+// Returns {group, found}. The id comes first: while a dead member is listed, its page must not turn
+// to a live successor with its name, and offer to remove that one.
 async function findMember(path, name, id) {
-  let { group, members } = await list(path, 'members', NAMESAKES_MAX, { member: name });
+  let { group, members } = await list(path, 'members', 1, { member: id || name });
   if (members.length === 0 && id) {
-    ({ group, members } = await list(path, 'members', 1, { member: id }));
+    ({ group, members } = await list(path, 'members', 1, { member: name }));
   }
-  return { group, found: members.find((member) => member.member_id === id) ?? members[0] };
+  return { group, found: members[0] };
 }
 
 export async function member(cluster, { member: name = '', id, search: filter }) {

@@ -38,9 +38,13 @@ json_t *group_members_static_name(const json_t *member)
 static json_t *own_name(const json_t *member)
 {
     json_t *name = group_members_static_name(member);
+    json_t *former_name = json_object_get(member, "former_name");
     json_t *process = json_object_get(member, "process");
     if (name != NULL) {
         return name;
+    }
+    if (json_is_string(former_name)) {
+        return former_name;
     }
     return json_is_string(process) ? process : NULL;
 }
@@ -149,6 +153,17 @@ bool group_members_warn_of_kafka(const json_t *group, const char *name, const ch
             name, consequence);
     }
     return is_upstream;
+}
+
+const char *group_members_operand(const json_t *members, const char *id)
+{
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        if (ctl_text_is(member, "member_id", id) && !ctl_text_is(member, "state", "fenced")) {
+            return group_members_name(member);
+        }
+    }
+    return id;
 }
 
 void group_members_suggest_removal(const char *group, const char *name)

@@ -49,6 +49,9 @@ enum ctl_status group_members_select(struct client *client,
                                      const char *given,
                                      json_t *body,
                                      const char *field);
+/* Returns how a suggested command names the member [id]. A fenced member goes by its id, since a
+ * live successor may have its name. */
+const char *group_members_operand(const json_t *members, const char *id);
 /* Prints how to end a wait for the member [name], should it never release its shards. */
 void group_members_suggest_removal(const char *group, const char *name);
 /* Warns, and returns true, if the response [group] says that Kafka coordinates it. */

@@ -6,6 +6,20 @@
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 
+static void report_holder(const struct ctl *ctl, const char *group, const json_t *holder)
+{
+    json_t *response;
+    group_members_fetch(ctl->client, group, &response);
+    const json_t *members = json_object_get(response, "members");
+    json_t *names = group_members_index(members);
+    const char *id = ctl_text(holder, "member");
+    ctl_error("the pause stays in force, and is waiting for %s to release %s",
+              group_members_lookup(names, id), ctl_text(holder, "shard"));
+    group_members_suggest_removal(group, group_members_operand(members, id));
+    json_decref(names);
+    json_decref(response);
+}
+
 /* [scope] lists topics and shards. If it is empty, the whole group is meant. */
 static enum ctl_status post(struct ctl *ctl,
                             const char *group,
@@ -37,12 +51,7 @@ static enum ctl_status post(struct ctl *ctl,
     /* After a timeout, the response is the last one that reported the request as pending. */
     const json_t *holder = json_array_get(json_object_get(response, "waiting_for"), 0);
     if (status == CTL_UNKNOWN && holder != NULL) {
-        json_t *names = group_members_fetch_index(ctl->client, group);
-        const char *owner = group_members_lookup(names, ctl_text(holder, "member"));
-        ctl_error("the pause stays in force, and is waiting for %s to release %s", owner,
-                  ctl_text(holder, "shard"));
-        group_members_suggest_removal(group, owner);
-        json_decref(names);
+        report_holder(ctl, group, holder);
     }
 
     json_decref(response);

@@ -202,7 +202,7 @@ static enum ctl_status find_owners(struct ctl *ctl,
     {
         const json_t *owner = json_object_get(row, "owner");
         if (json_is_object(owner) && json_object_get(sought, ctl_text(row, "shard")) != NULL) {
-            json_object_set_new(owners, ctl_text(owner, "display_name"), json_array());
+            json_object_set_new(owners, ctl_text(owner, "member_id"), json_array());
         }
     }
 
@@ -210,7 +210,7 @@ static enum ctl_status find_owners(struct ctl *ctl,
     json_array_foreach(json_object_get(response, "shards"), i, row)
     {
         json_t *others =
-            json_object_get(owners, ctl_text(json_object_get(row, "owner"), "display_name"));
+            json_object_get(owners, ctl_text(json_object_get(row, "owner"), "member_id"));
         if (others != NULL && json_object_get(sought, ctl_text(row, "shard")) == NULL) {
             json_array_append(others, json_object_get(row, "shard"));
         }
@@ -228,11 +228,11 @@ static void print_owners(const struct ctl *ctl, const char *group, json_t *owner
         return;
     }
     json_t *index = group_members_fetch_index(ctl->client, group);
-    const char *name;
+    const char *id;
     json_t *others;
-    json_object_foreach(owners, name, others)
+    json_object_foreach(owners, id, others)
     {
-        terminal_print("This would remove %s, which %s", group_members_lookup(index, name),
+        terminal_print("This would remove %s, which %s", group_members_lookup(index, id),
                        json_array_size(others) == 0 ? "has no other shard" : "also loses");
         for (size_t i = 0; i < json_array_size(others); i++) {
             terminal_print("%s %s", i == 0 ? "" : ",",

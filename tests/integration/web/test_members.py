@@ -54,6 +54,16 @@ class Members(page.Case):
         self.shows("h1, dialog", "Not available")
         self.settle([live], [2])
 
+    def test_the_page_of_a_dead_member_does_not_turn_to_its_successor(self):
+        dead = self.join(name="one", process="vm:1", session_timeout_ms=300_000)
+        self.settle([dead], [2])
+        self.open(f"view=member&group=g&member=one&id={dead.id}")
+        self.sees(".properties", dead.id)
+        self.join(name="one")
+        self.sees(".page .badge", "Removed")
+        self.sees(".properties", dead.id)
+        self.shows("h1", "one")
+
     def test_a_removal_spares_a_successor_with_the_same_name(self):
         old = self.join(name="one")
         self.open("view=member&group=g&member=one")

@@ -10,19 +10,13 @@ HALF_AN_HOUR_MS = 1_800_000
 
 
 class Removal(worker_api.Case):
-    def remove(self, member, *options, status=OK):
-        done = rosterctl(
-            "-b",
-            f"127.0.0.1:{self.cluster.admin_ports[1]}",
-            "group",
-            "remove-member",
-            "g",
-            member,
-            *options,
-            timeout=400,
-        )
+    def ctl(self, *arguments, status=OK):
+        done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", *arguments, timeout=400)
         self.assertEqual(done.returncode, status, done)
         return done.stdout + done.stderr
+
+    def remove(self, member, *options, status=OK):
+        return self.ctl("group", "remove-member", "g", member, *options, status=status)
 
     def force(self, member, *options, status=OK):
         return self.remove(member, "--force", *options, status=status)
@@ -133,6 +127,23 @@ class Removal(worker_api.Case):
 
         self.force(dead.id, "--execute")
         self.settle([successor], [1])
+
+    def test_a_removed_member_is_shown_by_its_name_and_addressed_by_its_id(self):
+        dead = self.start_owner(session_timeout_ms=HALF_AN_HOUR_MS, process="vm:1")
+        seek = {"offsets": [{"topic": "jobs", "partition": 0, "offset": 7}], "force": True}
+        http_api.post(self.cluster, 1, "/v1/groups/g/seek", {**seek, "remove_owner": True})
+
+        def get(target):
+            return http_api.get(self.cluster, 1, f"/v1/groups/g{target}").json
+
+        self.assertEqual(get("/shards")["shards"][0]["owner"]["display_name"], "n")
+        self.assertEqual(get("/seek")["offsets"][0]["owner"], "n")
+        for query in "member=n", "search=n":
+            [found] = get(f"?{query}")["members"]
+            self.assertEqual((found["name"], found["former_name"]), (None, "n"))
+        self.assertRegex(self.ctl("group", "members", "g"), r"(?m)^n +.*leaving")
+        pause = self.ctl("--timeout=1s", "group", "pause", "g", "jobs/0", status=UNKNOWN)
+        self.assertRegex(pause, f"(?s)waiting for n to release.*remove-member g {dead.id}")
 
     def test_a_consumer_that_rejoins_with_its_id_is_removed_once(self):
         member = consumers.Member(self.begin(shards=1), "g", "m", instance="n")

@@ -56,7 +56,7 @@ static struct group_seek_response_offset describe_shard(struct arena *arena,
     if (seek->status == SEEK_WAITING) {
         const struct member *owner = seek_owner(group, &shard);
         if (owner != NULL) {
-            item.owner = arena_copy(arena, rebalance_history_name(owner));
+            item.owner = arena_copy(arena, rebalance_history_recorded_name(owner));
         }
     }
     return item;
