@@ -38,7 +38,7 @@ enum rebalance_progress {
 /* The member's instance id, or else its process, or else its member id. */
 struct span rebalance_history_name(const struct member *member);
 /* The same, but a fenced member keeps its former name. Another member may have that by now, so it
- * suits only a history. */
+ * does not suit a command. */
 struct span rebalance_history_recorded_name(const struct member *member);
 
 int32_t rebalance_history_count(const struct group *group);
