@@ -15,6 +15,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/text_file.h"
 #include "server/config/endpoint.h"
+#include "server/core/state/topic/shard_names.h"
 #include "server/ctl/cli/input.h"
 #include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/terminal.h"
@@ -107,11 +108,40 @@ static json_t *parse_line(struct span line, enum list_format format)
     return json_pack("{so so}", "name", to_json(line), "requires", labels);
 }
 
+/* Whether the line is a valid name, followed by what looks like its requirements. As an invalid
+ * name it would be skipped, and the shard would stop. */
+static bool has_misspelt_requirements(struct span line)
+{
+    json_t *labels = take_requirements(&line);
+    if (labels != NULL) {
+        json_decref(labels);
+        return false;
+    }
+    size_t end = 0;
+    while (end < line.len && !isspace(line.data[end])) {
+        end++;
+    }
+    const uint8_t *rest = line.data + end;
+    size_t len = line.len - end;
+    bool has_sign = memchr(rest, '=', len) != NULL || memchr(rest, ':', len) != NULL;
+    bool has_flag = memmem(rest, len, "--require", strlen("--require")) != NULL;
+    return (has_sign || has_flag) && shard_names_is_legal(span_of(line.data, end));
+}
+
+/* Returns NULL after printing an error. */
 static json_t *parse_lines(struct span text, enum list_format format)
 {
     json_t *items = json_array();
     while (text.len > 0) {
         struct span line = endpoint_trim(text_file_next_line(&text));
+        if (format != LIST_OF_STREAM_SHARDS && has_misspelt_requirements(line)) {
+            ctl_error(
+                "item %zu of the list is no name; for requirements, write NAME "
+                "requires=LABEL,LABEL. Nothing was changed",
+                json_array_size(items) + 1);
+            json_decref(items);
+            return NULL;
+        }
         if (line.len > 0) {
             json_array_append_new(items, parse_line(line, format));
         }

@@ -270,6 +270,14 @@ enum ctl_status named_shards_create(struct ctl *ctl, int argc, char **argv)
         return CTL_USAGE;
     }
 
+    for (int i = 1; i < argc; i++) {
+        /* That is a legal name, but it is the syntax of a sync's list. */
+        if (strncmp(argv[i], "requires=", strlen("requires=")) == 0) {
+            ctl_error("write --require LABEL instead of requires=LABEL");
+            return CTL_USAGE;
+        }
+    }
+
     json_t *labels = NULL;
     if (ctl->shard_create.requires_nothing) {
         labels = json_array();

@@ -60,6 +60,17 @@ class Changes(Case):
         sync("p requires=gpu\nq p\nr p requires=ssd\n", "sync-stream", "s")
         self.assertEqual(self.required("s"), {"p": ["gpu"], "q": ["gpu"], "r": ["ssd"]})
 
+    def test_a_misspelt_keyword_changes_nothing(self):
+        self.ctl("shard", "create", "t", "a", "b")
+        for typo in "require=gpu", "requires:gpu", "--require gpu", "region=eu":
+            done = self.ctl("shard", "sync", "t", "cat", self.write(f"b\na {typo}\n"), status=2)
+            self.assertIn("item 2 of the list", done.stderr)
+        self.ctl("shard", "create", "t", "a", "requires=gpu", status=2)
+        self.assertEqual(
+            [row[0] for row in rows(self.ctl("shard", "list", "t").stdout)[1:]], ["a", "b"]
+        )
+        self.assertNotIn("unlisted", self.ctl("shard", "list", "t").stdout)
+
     def test_a_list_omits_the_requirements_that_stay(self):
         def lines(count):
             return self.write("".join(f"s{i} requires=gpu,ssd\n" for i in range(count)))

@@ -1,7 +1,7 @@
 """Checks a worker's labels, so that a mistake shows before the worker joins."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from ._topics import name_list
 
@@ -11,6 +11,8 @@ MAX_LIST_BYTES = 1024  # with commas between the labels
 
 
 def label_list(labels: Iterable[str]) -> list[str]:
+    if isinstance(labels, Mapping):  # Its values would be lost.
+        raise TypeError('labels must be a list of strings, such as ["region=eu"]')
     result = name_list(labels)
     if len(result) > MAX_LABELS or len(",".join(result).encode()) > MAX_LIST_BYTES:
         raise ValueError(

@@ -9,6 +9,7 @@
 
 constexpr int32_t REFRESH_DEFAULT_MS = 600'000;
 constexpr int32_t SETTLE_MS = 200;
+constexpr int32_t REPORT_MS = 2000; /* in which a worker that runs has reported its copies */
 
 int32_t standbys_wanted(const struct group *group)
 {
@@ -100,9 +101,58 @@ static void store_ready(struct arena *arena,
 
 /* ---- Jobs ---- */
 
+/* Whether the member may be a standby, and has not told this leader its copies yet. */
+static bool is_unreported(const struct member_session *session, const struct member *member)
+{
+    if (consumer_worker_of(member)->prepare_ms == 0 || member->consumer->is_away) {
+        return false;
+    }
+    const struct standby_session *standby = standby_of(session);
+    return standby == nullptr || !standby->is_known;
+}
+
+/* Whether such a member may still report. A new worker does so at once, if ever, and may replace
+ * one whose standbys it should get. One that this leader has inherited, and not heard, has its
+ * session timeout for that. */
+static bool awaits_copies(const struct coordinator *c, const struct group_runtime *runtime)
+{
+    const struct group *group = runtime->slot->committed;
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct member *member = group->members[i];
+        const struct member_session *session = session_of(runtime, member);
+        const struct worker_session *worker = session->consumer->worker;
+        bool may_have_copies =
+            session->consumer->is_inherited && (worker == nullptr || worker->standby != nullptr);
+        int64_t patience_ms = may_have_copies ? member->session_timeout_ms : REPORT_MS;
+        if (is_unreported(session, member) &&
+            c->now_ms < session->consumer->began_ms + patience_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool standbys_delay_target(const struct coordinator *c, const struct group_runtime *runtime)
+{
+    const struct group *group = runtime->slot->committed;
+    for (int32_t i = 0; i < group->members_count && standbys_wanted(group) > 0; i++) {
+        const struct member_session *session = session_of(runtime, group->members[i]);
+        bool is_expected =
+            session->consumer->is_inherited && c->now_ms < session->consumer->began_ms + REPORT_MS;
+        if (is_expected && is_unreported(session, group->members[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void settled(void *ctx, struct deadline *deadline)
 {
     struct consumer_runtime *cg = container_of(deadline, struct consumer_runtime, standbys.settled);
+    if (awaits_copies(ctx, cg->runtime)) {
+        standbys_request(ctx, cg->runtime); /* a trial could change nothing yet */
+        return;
+    }
     cg->standbys.is_trial_due = true;
     runtime_mark_dirty(ctx, cg->runtime);
 }
@@ -133,22 +183,6 @@ bool standbys_want_trial(const struct group_runtime *runtime)
     return runtime->consumer->standbys.is_trial_due && !is_target_due && standbys_wanted(group) > 0;
 }
 
-/* Whether the member may have copies that this leader does not know. One that stays silent is
- * removed after its session timeout, which starts another job. */
-static bool may_hide_copies(const struct coordinator *c,
-                            const struct member_session *session,
-                            const struct member *member)
-{
-    const struct consumer_session *consumer = session->consumer;
-    if (!consumer->is_inherited || c->now_ms >= consumer->began_ms + member->session_timeout_ms) {
-        return false;
-    }
-    if (consumer->worker == nullptr) {
-        return consumer_worker_of(member)->prepare_ms > 0 && !member->consumer->is_away;
-    }
-    return consumer->worker->standby != nullptr && !consumer->worker->standby->is_known;
-}
-
 static struct range_set copy_set(struct arena *arena, const struct range_set *set)
 {
     return range_set_or(arena, set, &(struct range_set){0});
@@ -165,15 +199,12 @@ void standbys_prepare(const struct coordinator *c, struct group_runtime *runtime
     if (job->is_for_standbys) {
         runtime->consumer->standbys.is_trial_due = false;
     }
+    job->placement->awaits_copies = awaits_copies(c, runtime);
 
     plan->standbys =
         arena_alloc(&plan->arena, (size_t)plan->members_count * sizeof *plan->standbys);
     for (int32_t i = 0; i < group->members_count; i++) {
-        const struct member_session *session = session_of(runtime, group->members[i]);
-        const struct standby_session *standby = standby_of(session);
-        if (may_hide_copies(c, session, group->members[i])) {
-            job->placement->awaits_copies = true;
-        }
+        const struct standby_session *standby = standby_of(session_of(runtime, group->members[i]));
         if (standby != nullptr && standby->is_known) {
             plan->standbys[i].is_known = true;
             plan->standbys[i].before = copy_set(&plan->arena, &standby->shards);

@@ -34,6 +34,9 @@ int32_t standbys_refresh_ms(const struct group *group);
 
 /* Has the standbys chosen again soon, if the group wants any. */
 void standbys_request(struct coordinator *c, struct group_runtime *runtime);
+/* Whether a new leader should wait a moment with a target, until the workers have reported their
+ * copies. A worker often dies together with the leader, on the same machine. */
+bool standbys_delay_target(const struct coordinator *c, const struct group_runtime *runtime);
 bool standbys_want_trial(const struct group_runtime *runtime);
 /* Adds the present standbys to a job that has a plan. */
 void standbys_prepare(const struct coordinator *c, struct group_runtime *runtime, struct job *job);

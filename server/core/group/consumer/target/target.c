@@ -14,6 +14,8 @@
 
 /* Fixed cost of starting a trial, in members. */
 enum { TRIAL_COST = 100 };
+/* How often a target that waits for the standbys checks again. */
+constexpr int32_t STANDBYS_CHECK_MS = 20;
 
 /* ---- The job ---- */
 
@@ -180,6 +182,9 @@ void target_start_if_due(struct coordinator *c, struct group_runtime *runtime)
         return;
     }
     int64_t due_ms = target_earliest_ms(c, runtime);
+    if (due_ms <= c->now_ms && standbys_delay_target(c, runtime)) {
+        due_ms = c->now_ms + STANDBYS_CHECK_MS;
+    }
     if (due_ms > c->now_ms) {
         deadline_set(&c->deadlines, &cg->target_due, due_ms);
         return;

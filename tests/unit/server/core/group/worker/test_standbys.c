@@ -158,6 +158,27 @@ Test(standbys, a_failover_reloads_none_and_heartbeats_then_carry_none)
     cr_assert_eq(service.counts.cold_starts, 0);
 }
 
+Test(standbys, a_worker_that_dies_with_the_leader_is_taken_over_warm)
+{
+    begin(300, 6);
+    service_fail_over();
+    service_stop(A, 0);
+    service_settle();
+    cr_assert_eq(service.counts.cold_starts, 0);
+    cr_assert_geq(service.counts.warm_starts, 50);
+}
+
+Test(standbys, a_replacement_that_starts_after_the_drain_gets_the_copies_of_its_predecessor)
+{
+    begin(300, 6);
+    fixture_set(GROUP_SETTING_REBALANCE_DELAY_MS, MINUTE_MS);
+    service.workers[A].is_draining = true;
+    service_settle();
+    int worker = service_start((struct service_options){.rack = racks[0]});
+    service_settle();
+    cr_assert_eq(service.counts.loads, 50 + standbys_of(worker)); /* no other worker loads any */
+}
+
 Test(standbys, workers_that_join_one_by_one_share_them_evenly)
 {
     begin(120, 2);
