@@ -66,10 +66,10 @@ class Changes(Case):
             done = self.ctl("shard", "sync", "t", "cat", self.write(f"b\na {typo}\n"), status=2)
             self.assertIn("item 2 of the list", done.stderr)
         self.ctl("shard", "create", "t", "a", "requires=gpu", status=2)
+        listed = self.get("/v1/topics/t/shards")["shards"]
         self.assertEqual(
-            [row[0] for row in rows(self.ctl("shard", "list", "t").stdout)[1:]], ["a", "b"]
+            [(one["name"], one["state"]) for one in listed], [("a", "active"), ("b", "active")]
         )
-        self.assertNotIn("unlisted", self.ctl("shard", "list", "t").stdout)
 
     def test_a_list_omits_the_requirements_that_stay(self):
         def lines(count):
