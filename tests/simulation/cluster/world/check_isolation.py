@@ -41,8 +41,8 @@ UNREACHED = set(
 # Only rosterd's main() installs the handlers for a crash, and only --backup-to copies a log.
 UNREACHED |= {"alarm", "raise", "sigaction", "sigaltstack", "tzset"}
 UNREACHED |= {"fstatat", "mkdtemp", "rmdir", "sendfile"}
-# Only main() reopens a terminal for the log.
-UNREACHED |= {"getsid", "isatty", "tcgetsid"}
+# Only main() reopens a terminal for the log, or finds that it is a pipe.
+UNREACHED |= {"getsid", "ioctl", "isatty", "tcgetsid"}
 # exit_now() finds no /proc on a simulated disk.
 UNREACHED |= {"shutdown"}
 # A simulation has one thread, so a mutex never waits. The log's table of warnings has one.

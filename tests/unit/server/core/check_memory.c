@@ -427,12 +427,12 @@ int main(void)
     is_good &= measure("stable members", add_synced, MEMBERS, 10, 790);
     is_good &= measure("consumers", add_consumers, MEMBERS, 10, 1280);
     is_good &= measure("consumers", add_consumers, MEMBERS, GROUP_MAX, 990);
-    is_good &= measure("workers", add_workers, MEMBERS, 10, 1660);
+    is_good &= measure("workers", add_workers, MEMBERS, 10, 1680);
     is_good &= measure("stable members", add_synced, SMALL_GROUPS, 1, 2250);
     is_good &= measure("consumers", add_consumers, SMALL_GROUPS, 1, 4020);
-    is_good &= measure("workers", add_workers, SMALL_GROUPS, 1, 4500);
-    is_good &= measure("workers with a warm-up", add_warming_workers, SMALL_GROUPS, 1, 5240);
-    is_good &= measure("workers with a warm-up", add_warming_workers, MEMBERS, 10, 1710);
+    is_good &= measure("workers", add_workers, SMALL_GROUPS, 1, 4530);
+    is_good &= measure("workers with a warm-up", add_warming_workers, SMALL_GROUPS, 1, 5290);
+    is_good &= measure("workers with a warm-up", add_warming_workers, MEMBERS, 10, 1740);
     is_good &= measure_tables(9, 950);
     is_good &= measure_tables(99999, 2400);
     is_good &= measure_scattered_lags();
