@@ -327,6 +327,12 @@ SHARD_CASES = [
     Case(ctl("topic export bots"), each(A_BOT)),
     Case(ctl("export"), each("- bot-")),
     Case(APPLY, once("^no changes"), [save(ctl("export"))]),
+    Case(
+        admin(
+            "POST /v1/topics/bots/shards/plan", {"shards": [{"name": "bot-0", "requires": ["gpu"]}]}
+        ),
+        once('"group_count":'),
+    ),
     Case(admin("GET /v1/topics/bots"), each('"partition":')),
     Case(admin("GET /v1/topics/bots/offsets"), each('"partition":')),
     Case(web(f"/v1/topics/bots/shards?search=t-{{last}}&{PAGE}"), once(A_BOT)),

@@ -86,8 +86,12 @@ class KnownHealth(test_health.Case):
         self.assertIn("safe to resume", self.until("paused", step=member.send_heartbeat)["message"])
         self.pause("jobs/1", "DO NOT RESUME")
         self.settle([member], [0])
-        self.wait(lambda: self.findings()["paused"]["count"] == 2, 10, "a pause is missing")
-        found = self.findings()["paused"]
+        found = self.wait(
+            lambda: self.findings().get("paused", {}),
+            10,
+            "a pause is missing",
+            accept=lambda found: found.get("count") == 2,
+        )
         self.assertNotIn("safe to resume", found["message"])
         self.assertEqual(found["command"], "rosterctl group describe g")
 

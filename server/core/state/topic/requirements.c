@@ -9,7 +9,7 @@
 
 static_assert(LIMIT_TOPIC_LABELS == 64, "a mask has a bit for each label");
 
-static const uint64_t no_labels = 0;
+static const uint64_t no_labels = 0; /* [replicated] */
 #define MASKS ((struct paged_kind){sizeof no_labels, &no_labels})
 
 static struct span text_of(const struct required_labels *labels, int bit)
