@@ -9,9 +9,11 @@ import collections
 import concurrent.futures
 import contextlib
 import itertools
+import pathlib
 import random
 import signal
 import subprocess
+import sys
 import threading
 import time
 
@@ -26,11 +28,17 @@ from .stuck_member import StuckMember
 WORKERS, SHARDS, TOPIC = 3, 4, "workers"
 SESSION_S = 3
 WAIT_S = 10
+ALL_SHARDS_COMMAND = [
+    sys.executable,
+    "-IS",
+    pathlib.Path(__file__).with_name("all_shards_command.py"),
+]
 Worker = collections.namedtuple("Worker", "process place member_name")
 
 
 class Group:
-    """[kind]: "shards", "named", "single" or "cron". [places]: one for each worker."""
+    """[kind]: "shards", "shared" (--all-shards), "named", "single" or "cron". [places]: one for
+    each worker."""
 
     def __init__(self, fleet, name, kind, places):
         self.fleet = fleet
@@ -40,7 +48,7 @@ class Group:
         self.places = places
         self.rng = random.Random(f"{fleet.seed}/{name}")
         self.topic = name if kind == "named" else TOPIC
-        if kind == "shards":
+        if kind in ("shards", "shared"):
             self.shards = [str(n) for n in range(SHARDS)]
         elif kind == "named":
             self.shards = [f"bot-{n}" for n in range(SHARDS)]
@@ -68,6 +76,7 @@ class Group:
         shared = ["--group", self.name, "--topic", self.topic]
         work = {
             "shards": shared,
+            "shared": [*shared, "--all-shards"],
             "named": shared,
             "single": ["--single", self.name],
             "cron": ["--single", self.name, "--cron", "* * * * * *", "--missed", "all"],
@@ -79,6 +88,7 @@ class Group:
         else:
             timeouts = []
             on_term = "graceful"
+        command = ALL_SHARDS_COMMAND if self.kind == "shared" else [self.lab.programs.shard_command]
         argv = [
             self.lab.programs.rosterctl,
             "work",
@@ -90,7 +100,7 @@ class Group:
             name,
             *timeouts,
             "--",
-            self.lab.programs.shard_command,
+            *command,
             self.journal,
             name,
             on_term,

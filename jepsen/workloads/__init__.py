@@ -56,10 +56,16 @@ WORKLOADS = {
 }
 WORKER_FAULTS = ("kill", "term", "stop", "remove", "duplicate", "withhold")
 FLEETS = {  # the kinds of groups, and the faults
-    "workers": (("shards",) * 4 + ("named", "named", "single", "cron", "cron"), WORKER_FAULTS),
-    "operated_workers": (("shards",) * 2 + ("named",) * 2, WORKER_FAULTS + ("pause", "drain") * 5),
-    "few_workers": (("shards", "shards", "single", "cron"), WORKER_FAULTS),
-    "steady_workers": (("shards",) * 3, ()),
+    "workers": (
+        ("shards", "shared") * 2 + ("named", "named", "single", "cron", "cron"),
+        WORKER_FAULTS,
+    ),
+    "operated_workers": (
+        ("shards", "shared", "named", "named"),
+        WORKER_FAULTS + ("pause", "drain") * 5,
+    ),
+    "few_workers": (("shards", "shared", "single", "cron"), WORKER_FAULTS),
+    "steady_workers": (("shards", "shards", "shared"), ()),
 }
 REAL_CLIENT_TOPICS = {"real_clients": 6}
 TOPIC_S = 30.0  # for creating all topics

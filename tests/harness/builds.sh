@@ -35,6 +35,7 @@ install_for() { # PRESET OPTION...
     [[ $names != *workers.forwarding* ]] || deploy/need nginx haproxy
     [[ $names != *gateway.shared_host* ]] || deploy/need haproxy
     [[ $names != *docs.operations* ]] || deploy/need haproxy curl jq openssl
+    [[ $names != *docs.worked_cases* ]] || deploy/need ruby
     [[ $names != *release.scripts* ]] || deploy/need jq
     [[ $names != *admin.command_line* ]] || deploy/need zsh fish
 }

@@ -173,9 +173,10 @@ class Worker:
 
 
 class Harness(contextlib.ExitStack):
-    def __init__(self, rosterd, command, timeout_s, is_supervisor):
+    def __init__(self, rosterd, command, timeout_s, is_supervisor, has_one_process):
         super().__init__()
         self.is_supervisor = is_supervisor
+        self.has_one_process = has_one_process
         self.command, self.timeout_s, self.workers = command, timeout_s, []
         self.folder = Path(
             self.enter_context(tempfile.TemporaryDirectory(prefix="roster-scenario-"))
@@ -221,6 +222,10 @@ class Harness(contextlib.ExitStack):
     def need_library(self, what):
         if self.is_supervisor:
             raise Unsupported(f"A supervisor has no {what}.")
+
+    def need_shared_process(self, what):
+        if self.is_supervisor and not self.has_one_process:
+            raise Unsupported(f"A supervisor with a process for each shard has no {what}.")
 
     def dead_node(self):
         unused = self.enter_context(socket.socket())

@@ -229,7 +229,7 @@ def prepare(harness):
 @scenario
 def discard(harness):
     """Of three announced shards one is withdrawn, one comes early, and one is left at the end."""
-    harness.need_library("discard")
+    harness.need_shared_process("warm-up that outlasts its stop")
     announced = {
         f"{TOPIC}/{name}": {"offset": 0, "text": "", "address": None}
         for name in ("erin", "frank", "grace")

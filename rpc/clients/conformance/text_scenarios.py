@@ -114,7 +114,7 @@ def parting(harness):
 @scenario
 def crowded(harness):
     """Not all repeats fit into one heartbeat. They take turns, and the long polls go on."""
-    harness.need_library("cheap way to run hundreds of shards")
+    harness.need_shared_process("cheap way to run hundreds of shards")
     names = [f"bot-{number}" for number in range(CROWD)]
     harness.call("POST", f"/v1/topics/{TOPIC}/shards", {"create": names})
     write_text(harness, "x" * LARGE_TEXT_BYTES)

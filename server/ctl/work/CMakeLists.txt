@@ -5,6 +5,7 @@ add_library(ctlwork STATIC
     backoff.c
     children.c
     command.c
+    control.c
     copies.c
     cron.c
     cron_job.c
@@ -12,6 +13,7 @@ add_library(ctlwork STATIC
     entrypoint.c
     environment.c
     failures.c
+    input.c
     last_good.c
     lease.c
     lines.c
@@ -20,9 +22,12 @@ add_library(ctlwork STATIC
     member.c
     options.c
     output.c
+    own_process.c
     prefix.c
     probe_port.c
     resolver.c
+    shared_process.c
+    shared_run.c
     shim_program.c
     signals.c
     stall.c

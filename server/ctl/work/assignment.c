@@ -29,10 +29,15 @@ static bool has_lower_offset_to_send(const struct work_task *task)
     return task->lower_offset >= 0 && is_higher_stored;
 }
 
+/* 0 if the task's shard is not assigned. */
+static int64_t assigned_epoch(const struct work_task *task)
+{
+    return number_of(json_object_get(task->worker->assignment, task->shard), "owner_epoch");
+}
+
 static bool is_assigned(const struct work_task *task)
 {
-    const json_t *entry = json_object_get(task->worker->assignment, task->shard);
-    return number_of(entry, "owner_epoch") == task->owner_epoch;
+    return assigned_epoch(task) == task->owner_epoch;
 }
 
 /* Whether the response's lease is one for this task's shard and owner epoch: R24 (worker leases).
@@ -60,6 +65,9 @@ static enum assignment_urgency urgency_of(const struct worker *worker, const str
     /* The next owner waits for the release. */
     bool is_release_sent = task->releases > 0 && !task->is_left_out;
     if (is_to_release(task) && !is_release_sent) {
+        return ASSIGNMENT_URGENT;
+    }
+    if (shared_run_awaits_commit(task)) {
         return ASSIGNMENT_URGENT;
     }
     if (task->reported > task->sent) {
@@ -169,11 +177,19 @@ static void report_stall(const struct work_task *task, json_t *heartbeat)
         return;
     }
 
+    /* A load that hangs keeps its shard from starting, once that is assigned. */
+    json_int_t owner_epoch = task->kind == TASK_WORK ? task->owner_epoch : assigned_epoch(task);
+    if (owner_epoch == 0) {
+        return;
+    }
+
     json_int_t silent_ms = task->stall.silent_ms + task->stall.exempt_ms;
-    const char *location =
-        task->worker->is_output_blocked ? "the blocked output of rosterctl work" : NULL;
-    json_t *stall = json_pack("{sI sI ss*}", "owner_epoch", (json_int_t)task->owner_epoch,
-                              "silent_ms", silent_ms, "location", location);
+    const char *location = task->stall_cause != NULL ? task->stall_cause->location : NULL;
+    if (task->worker->is_output_blocked) {
+        location = "the blocked output of rosterctl work";
+    }
+    json_t *stall = json_pack("{sI sI ss*}", "owner_epoch", owner_epoch, "silent_ms", silent_ms,
+                              "location", location);
     put(heartbeat, "stalled", task, stall);
 }
 
@@ -387,7 +403,7 @@ static void add_tasks(struct worker *worker, json_t *busy, json_t *response)
     }
     copies_update(worker, busy, json_object_get(response, "prepare"));
     add_assigned(worker, busy);
-    if (worker->options.prepare != NULL) {
+    if (options_prepare(&worker->options)) {
         add_loads(worker, busy, json_object_get(response, "prepare"), TASK_WARMUP);
         add_loads(worker, busy, json_object_get(response, "standby_positions"), TASK_STANDBY);
     }
@@ -457,6 +473,7 @@ static bool update_task(struct work_task *task, const json_t *response)
     }
     if (is_rejected) {
         task->may_finish = false;
+        shared_run_note_rejection(task);
     }
     if (!task->is_left_out) {
         failures_ack(&task->failures);

@@ -4,6 +4,9 @@
 
 #include <stdint.h>
 
+/* The first delay before a command is started again. */
+enum { BACKOFF_RESTART_MS = 500 };
+
 struct backoff {
     int64_t first_ms;
     int64_t max_ms;

@@ -1,9 +1,11 @@
 #include "server/ctl/work/command.h"
 
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
@@ -13,6 +15,9 @@
 #include "server/system/clock.h"
 
 enum { STREAMS = 2, READ_BYTES = 64 * 1024, DRAIN_MS = 1000 };
+
+/* A shim that is later than this is killed. LEASE_KILL_MARGIN_MS leaves time for that. */
+enum { SHIM_LATE_MS = 100 };
 
 struct stream {
     uv_pipe_t pipe;
@@ -245,6 +250,7 @@ static int spawn(uv_loop_t *loop, struct work_command *command, char **argv, con
         {.flags = UV_CREATE_PIPE | UV_READABLE_PIPE | UV_WRITABLE_PIPE,
          .data.stream = (uv_stream_t *)&command->control},
         [SHIM_WATCHDOG_FD] = {.flags = UV_INHERIT_FD, .data.fd = command->spec.watchdog_fd},
+        [SHIM_INPUT_FD] = {.flags = UV_INHERIT_FD, .data.fd = command->spec.input_fd},
         [SHIM_PROGRAM_FD] = {.flags = UV_INHERIT_FD, .data.fd = command->spec.shim_fd},
     };
     for (int i = 0; i < STREAMS; i++) {
@@ -318,19 +324,20 @@ struct work_command *command_start(uv_loop_t *loop,
     return command;
 }
 
-static void send_message(struct work_command *command, struct shim_message message)
+static bool send_message(struct work_command *command, struct shim_message message)
 {
     uv_buf_t buf = uv_buf_init((char *)&message, sizeof message);
-    if (is_shim_running(command)) {
-        /* A message is never sent in part. A full socket means that the shim is not reading: see
-         * command_kill_shim(). */
-        (void)uv_try_write((uv_stream_t *)&command->control, &buf, 1);
+    if (!is_shim_running(command)) {
+        return false;
     }
+    /* A message is never sent in part. A full socket means that the shim is not reading: see
+     * command_enforce_kill(). */
+    return uv_try_write((uv_stream_t *)&command->control, &buf, 1) > 0;
 }
 
-void command_set_deadlines(struct work_command *command, const struct shim_deadlines *deadlines)
+bool command_set_deadlines(struct work_command *command, const struct shim_deadlines *deadlines)
 {
-    send_message(command, (struct shim_message){.deadlines = *deadlines});
+    return send_message(command, (struct shim_message){.deadlines = *deadlines});
 }
 
 void command_signal(struct work_command *command, int number)
@@ -354,14 +361,27 @@ void command_set_reading(struct work_command *command, bool reads)
     }
 }
 
-void command_kill_shim(struct work_command *command)
+int64_t command_enforce_kill(struct work_command *command, int64_t kill_at_ms, int64_t now_ms)
 {
-    if (is_shim_running(command)) {
+    if (now_ms < kill_at_ms) {
+        return kill_at_ms;
+    }
+    if (now_ms >= kill_at_ms + SHIM_LATE_MS && is_shim_running(command)) {
         uv_process_kill(&command->shim, SIGKILL);
     }
+    return now_ms + SHIM_LATE_MS;
 }
 
 pid_t command_shim_pid(const struct work_command *command)
 {
     return is_shim_running(command) ? command->shim.pid : 0;
+}
+
+void command_describe_status(int status, char *text, size_t size)
+{
+    if (WIFSIGNALED(status)) {
+        snprintf(text, size, "signal=%d", WTERMSIG(status));
+    } else {
+        snprintf(text, size, "status=%d", WEXITSTATUS(status));
+    }
 }

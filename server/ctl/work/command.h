@@ -16,6 +16,7 @@ struct command_spec {
     char **argv;                /* of the command, ends with NULL */
     char **env;                 /* ends with NULL; all three are only read by command_start() */
     const struct rlimit *files; /* the limit on open files */
+    int input_fd;               /* the command's standard input; the caller closes its own copy */
     int watchdog_fd; /* the write end of the watchdog's pipe, which the command inherits */
     int shim_fd;     /* from shim_program_open() */
     void *ctx;
@@ -33,8 +34,9 @@ struct work_command *command_start(uv_loop_t *loop,
                                    const struct shim_deadlines *deadlines,
                                    int *error);
 
-/* Never blocks. If the control socket is full, the shim keeps its previous deadlines. */
-void command_set_deadlines(struct work_command *command, const struct shim_deadlines *deadlines);
+/* Never blocks. Returns false if the control socket is full, or the shim has ended. It then keeps
+ * its previous deadlines. */
+bool command_set_deadlines(struct work_command *command, const struct shim_deadlines *deadlines);
 
 /* Has the shim send a signal to the command's main process, if that runs. Never blocks. */
 void command_signal(struct work_command *command, int number);
@@ -43,9 +45,10 @@ void command_signal(struct work_command *command, int number);
  * are full. */
 void command_set_reading(struct work_command *command, bool reads);
 
-/* Kills a shim that has missed its deadline, for example after SIGSTOP. The kernel then kills the
- * command, and the caller kills its descendants: see command_is_orphaned(). */
-void command_kill_shim(struct work_command *command);
+/* The shim kills the command at [kill_at_ms]. This kills a shim that is late, for example after
+ * SIGSTOP. The kernel then kills the command, and the caller kills its descendants: see
+ * command_is_orphaned(). Returns when to call it again. */
+int64_t command_enforce_kill(struct work_command *command, int64_t kill_at_ms, int64_t now_ms);
 
 /* The shim's process id, or 0 if the shim has ended. */
 pid_t command_shim_pid(const struct work_command *command);
@@ -58,5 +61,8 @@ void command_mark_reaped(struct work_command *command);
 /* Call in each loop iteration. Closes output streams that stay open too long after the shim
  * exits. */
 void command_tick(struct work_command *command, int64_t now_ms);
+
+/* Writes "status=1" or "signal=9" for a [status] of waitpid(). */
+void command_describe_status(int status, char *text, size_t size);
 
 #endif

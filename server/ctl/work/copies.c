@@ -59,10 +59,28 @@ void copies_note_run(const struct work_task *task, bool has_succeeded)
                         json_stringn_nocheck((const char *)&copy, sizeof copy));
 }
 
+void copies_unload(struct copies *copies)
+{
+    const char *shard;
+    json_t *value;
+    json_object_foreach(copies->by_shard, shard, value)
+    {
+        struct copy copy;
+        copies_find(copies, shard, &copy);
+        copy.is_loaded = false;
+        json_string_setn_nocheck(value, (const char *)&copy, sizeof copy);
+    }
+}
+
+static bool has_discard(const struct options *options)
+{
+    return options->discard != nullptr || options->warms_up;
+}
+
 /* Returns whether a task was added. [shard] may be the key of the copy, which this frees. */
 static bool discard(struct worker *worker, const char *shard)
 {
-    bool has_command = worker->options.discard != nullptr;
+    bool has_command = has_discard(&worker->options);
     if (has_command) {
         struct copy copy;
         copies_find(&worker->copies, shard, &copy);
@@ -99,7 +117,7 @@ void copies_update(struct worker *worker, json_t *busy, const json_t *prepare)
         copies_find(copies, shard, &copy);
         bool is_rewound = json_integer_value(json_object_get(entry, "offset")) < copy.offset;
         if (is_rewound) {
-            if (worker->options.discard != nullptr) {
+            if (has_discard(&worker->options)) {
                 json_object_set_new(busy, shard, json_true());
             }
             discard(worker, shard);

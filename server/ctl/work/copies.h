@@ -31,6 +31,10 @@ bool copies_find(const struct copies *copies, const char *shard, struct copy *co
 /* Call it when the task's run of --prepare has ended, for whatever reason. */
 void copies_note_run(const struct work_task *task, bool has_succeeded);
 
+/* The process that had the copies has ended. They must be loaded again, and a discard may still
+ * have to remove what it has left on a disk. */
+void copies_unload(struct copies *copies);
+
 /* Decides about the copies of the shards that are not in [busy], which has those with a task. It
  * hands over those of assigned shards, and adds the shards whose work must wait for a discard. */
 void copies_update(struct worker *worker, json_t *busy, const json_t *prepare);

@@ -108,18 +108,10 @@ static void set_stream_position(char **own, struct offset_metadata position)
     }
 }
 
-void environment_init(struct environment *environment,
-                      const struct options *options,
-                      const struct work_task *task)
+static void set_task(char **own, const struct options *options, const struct work_task *task)
 {
-    size_t at = inherited_count;
-    *environment = (struct environment){0};
-    environment->entries = memory_new_array(at + ENVIRONMENT_OWN + 1, sizeof(char *));
-    memcpy(environment->entries, inherited, at * sizeof(char *));
-    char **own = environment->own;
     const char *slash = strchr(task->shard, '/');
     own[CONTROL] = entry(names[CONTROL], task->prefix.text);
-    own[GROUP] = entry(names[GROUP], options->group);
     own[TOPIC] = span_entry(names[TOPIC], span_of(task->shard, (size_t)(slash - task->shard)));
     own[SHARD] = entry(names[SHARD], slash + 1);
     own[OFFSET] = number_entry(names[OFFSET], task->offset);
@@ -140,6 +132,21 @@ void environment_init(struct environment *environment,
             own[SCHEDULED_TIMESTAMP] =
                 number_entry(names[SCHEDULED_TIMESTAMP], cron_job_time_s(task));
         }
+    }
+}
+
+void environment_init(struct environment *environment,
+                      const struct options *options,
+                      const struct work_task *task)
+{
+    size_t at = inherited_count;
+    *environment = (struct environment){0};
+    environment->entries = memory_new_array(at + ENVIRONMENT_OWN + 1, sizeof(char *));
+    memcpy(environment->entries, inherited, at * sizeof(char *));
+    char **own = environment->own;
+    own[GROUP] = entry(names[GROUP], options->group);
+    if (task != NULL) {
+        set_task(own, options, task);
     }
 
     for (size_t i = 0; i < ENVIRONMENT_OWN; i++) {

@@ -15,6 +15,7 @@ struct environment {
 /* Records the environment that commands inherit. Call it once, before cron_parse() changes TZ. */
 void environment_capture(void);
 
+/* [task] is NULL for the process of --all-shards. */
 void environment_init(struct environment *environment,
                       const struct options *options,
                       const struct work_task *task);

@@ -84,9 +84,10 @@ static struct offset_metadata parse_metadata(struct span text)
 /* ---- Control lines ---- */
 
 static const char *const control_words[] = {
-    [CONTROL_OFFSET] = "offset",        [CONTROL_CURSOR] = "cursor", [CONTROL_FINISH] = "finish",
-    [CONTROL_ALIVE] = "alive",          [CONTROL_LOAD] = "load",     [CONTROL_LAG] = "lag",
-    [CONTROL_TIME_LAG] = "time_lag_ms",
+    [CONTROL_OFFSET] = "offset",        [CONTROL_CURSOR] = "cursor",   [CONTROL_FINISH] = "finish",
+    [CONTROL_ALIVE] = "alive",          [CONTROL_LOAD] = "load",       [CONTROL_LAG] = "lag",
+    [CONTROL_TIME_LAG] = "time_lag_ms", [CONTROL_STOPPED] = "stopped", [CONTROL_FAILED] = "failed",
+    [CONTROL_FLUSH] = "flush",          [CONTROL_READY] = "ready",
 };
 
 static bool is_word_byte(uint8_t byte)
@@ -155,6 +156,9 @@ static const char *parse_argument(struct control_line *control, struct span argu
         case CONTROL_CURSOR:
             control->metadata = parse_metadata(argument);
             return NULL;
+        case CONTROL_FAILED:
+            control->metadata.text = argument;
+            return NULL;
         case CONTROL_LOAD:
             if (!parse_load(argument, &control->load)) {
                 return "the load is not a decimal number such as 2.5";
@@ -186,11 +190,14 @@ struct control_line lines_parse_control(struct span line, struct span prefix)
     }
     struct control_line control = {.word = take_word(&rest),
                                    .metadata = {.time_ms = -1, .text = SPAN_EMPTY}};
+    bool may_be_long = control.word == CONTROL_CURSOR || control.word == CONTROL_FAILED;
     if (control.word == CONTROL_UNKNOWN) {
-        control.error = "unknown word; use offset, cursor, finish, alive, load, lag or time_lag_ms";
+        control.error =
+            "unknown word; use offset, cursor, finish, alive, load, lag or time_lag_ms, "
+            "and with --all-shards also stopped, failed, flush or ready";
     } else if (rest.len > 0 && rest.data[0] != ' ') {
         control.error = "only a space or a newline may follow the word";
-    } else if (control.word != CONTROL_CURSOR && line.len > LINES_REPORT_BYTES_MAX) {
+    } else if (!may_be_long && line.len > LINES_REPORT_BYTES_MAX) {
         control.error = "the line is longer than 8 KiB";
     } else {
         control.error = parse_argument(&control, after(rest, SPAN_LITERAL(" ")));

@@ -9,6 +9,10 @@
  *     PREFIX load 2.5
  *     PREFIX lag 120
  *     PREFIX time_lag_ms 68000
+ *     PREFIX stopped                    these four only with --all-shards
+ *     PREFIX failed any text
+ *     PREFIX flush
+ *     PREFIX ready
  *
  * The offset is that at which the next owner goes on: one more than the last that is done.
  * Lines without the prefix (prefix.h) are output. Pure. */
@@ -24,7 +28,8 @@
 /* A longer line is cut into pieces of this length. */
 enum { LINES_BYTES_MAX = 256 * 1024 };
 
-/* A longer control line is malformed. A cursor has the cluster's limit instead. */
+/* A longer control line is malformed. A cursor has the cluster's limit instead, and the text of a
+ * failure is cut. */
 enum { LINES_REPORT_BYTES_MAX = 8192 };
 
 /* The first word of a text, "ts=NUMBER", is a time only if the number has this many digits, as
@@ -64,6 +69,10 @@ enum control_word {
     CONTROL_LOAD,
     CONTROL_LAG,
     CONTROL_TIME_LAG,
+    CONTROL_STOPPED,
+    CONTROL_FAILED,
+    CONTROL_FLUSH,
+    CONTROL_READY,
 };
 
 struct control_line {
@@ -71,7 +80,7 @@ struct control_line {
     const char *error; /* what is wrong with the line, or NULL. The rest is then unset */
     int64_t number;    /* an offset, a lag or a time lag */
     double load;       /* at most LINES_LOAD_MAX */
-    /* Of an offset or a cursor. The text borrows from the line, and may be empty. */
+    /* Of an offset, a cursor or a failure. The text borrows from the line, and may be empty. */
     struct offset_metadata metadata;
 };
 

@@ -1,6 +1,7 @@
 #include "server/ctl/work/loop.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,6 +22,9 @@
 
 /* Polling interval while output is blocked or killed processes have not exited yet. */
 enum { POLL_MS = 10 };
+
+/* How long routine news may wait for a tick, at most. */
+enum { ROUTINE_MS = 50 };
 
 /* Signals within this time count as one: timeout(1) signals its child and then the process group,
  * and a closed terminal sends SIGHUP twice. */
@@ -51,9 +55,15 @@ static void forward_signal(void *ctx, int number)
     struct worker *worker = ctx;
     size_t count = 0;
     for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
-        if (task_forward_signal(task, number)) {
+        /* The signal would end the shell of --prepare, and any exit of that means ready. */
+        if (task->command != NULL && task->kind == TASK_WORK) {
+            command_signal(task->command, number);
             count++;
         }
+    }
+    if (worker->process.command != NULL) {
+        command_signal(worker->process.command, number);
+        count++;
     }
     log_event(LOG_LEVEL_INFO, "signal_forwarded group=%s signal=%s commands=%zu",
               worker->options.group, signal_names[number], count);
@@ -84,15 +94,31 @@ static bool is_ours(void *ctx, pid_t pid)
             return true;
         }
     }
+    if (worker->process.command != NULL && command_shim_pid(worker->process.command) == pid) {
+        return true;
+    }
     return worker->watchdog.process != NULL && worker->watchdog.process->pid == pid;
+}
+
+static bool is_orphaned(const struct work_command *command)
+{
+    return command != NULL && command_is_orphaned(command);
+}
+
+static void end_if_orphaned(struct work_command *command, const char *shard)
+{
+    if (is_orphaned(command)) {
+        log_event(LOG_LEVEL_ERROR, "shim_died shard=%s effect=\"its command was killed\"", shard);
+        command_mark_reaped(command);
+    }
 }
 
 /* Kills the processes that a shim has left because it was killed itself. */
 static int64_t end_orphans(struct worker *worker, int64_t now_ms)
 {
-    bool is_any = false;
+    bool is_any = is_orphaned(worker->process.command);
     for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
-        is_any |= task->command != NULL && command_is_orphaned(task->command);
+        is_any |= is_orphaned(task->command);
     }
     if (!is_any) {
         return INT64_MAX;
@@ -102,12 +128,9 @@ static int64_t end_orphans(struct worker *worker, int64_t now_ms)
     }
 
     for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
-        if (task->command != NULL && command_is_orphaned(task->command)) {
-            log_event(LOG_LEVEL_ERROR, "shim_died shard=%s effect=\"its command was killed\"",
-                      task->shard);
-            command_mark_reaped(task->command);
-        }
+        end_if_orphaned(task->command, task->shard);
     }
+    end_if_orphaned(worker->process.command, "-");
     return now_ms;
 }
 
@@ -122,11 +145,16 @@ static int64_t tick_output(struct worker *worker, int64_t now_ms)
         reads &= !output_is_full(&worker->outputs[i]);
     }
     worker->is_output_blocked = !reads;
+    /* The last offset of a stopping command must get through before it is killed. */
+    bool is_any_stopping = false;
     for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
+        is_any_stopping |= task->state == TASK_STOPPING;
         if (task->command != NULL) {
-            /* The last offset of a stopping command must get through before it is killed. */
             command_set_reading(task->command, reads || task->state == TASK_STOPPING);
         }
+    }
+    if (worker->process.command != NULL) {
+        command_set_reading(worker->process.command, reads || is_any_stopping);
     }
     return is_written ? INT64_MAX : now_ms + POLL_MS;
 }
@@ -137,6 +165,7 @@ static void on_stop_signal(void *ctx, int number)
 {
     struct worker *worker = ctx;
     int64_t now_ms = clock_boottime_ms();
+    worker_note_news(worker, WORKER_NEWS_URGENT);
     if (worker->signalled_at_ms == 0) {
         worker->signalled_at_ms = now_ms;
         worker_drain(worker, signal_names[number]);
@@ -221,6 +250,10 @@ static void on_timer(uv_timer_t *timer)
 
 static int64_t tick_watchdog(struct worker *worker, int64_t now_ms)
 {
+    if (worker->is_over) {
+        watchdog_stop(&worker->watchdog);
+        return INT64_MAX;
+    }
     return watchdog_tick(&worker->watchdog, &worker->loop, &worker->options, worker->member.path,
                          now_ms);
 }
@@ -228,25 +261,21 @@ static int64_t tick_watchdog(struct worker *worker, int64_t now_ms)
 /* The steps of an iteration. Each returns when it must run again, or INT64_MAX. */
 typedef int64_t loop_step(struct worker *worker, int64_t now_ms);
 static loop_step *const steps[] = {
-    end_orphans,   /* may end a command, whose task then sees that */
-    tick_drain,    /* may begin the shutdown, which stops the tasks */
-    tick_runs,     /* may stop them too */
-    copies_tick,   /* may add tasks */
-    tick_tasks,    /* before the heartbeat, which carries their reports */
-    tick_watchdog, /* before the heartbeat with which its member joins */
-    member_tick,   /* sends the heartbeat */
-    tick_output,   /* after the tasks, since it depends on which of them are stopping */
+    end_orphans,         /* may end a command, whose task then sees that */
+    tick_drain,          /* may begin the shutdown, which stops the tasks */
+    tick_runs,           /* may stop them too */
+    copies_tick,         /* may add tasks */
+    tick_tasks,          /* before the heartbeat, which carries their reports */
+    shared_process_tick, /* writes the events of the tasks */
+    tick_watchdog,       /* before the heartbeat with which its member joins */
+    member_tick,         /* sends the heartbeat */
+    tick_output,         /* after the tasks, since it depends on which of them are stopping */
     tick_shutdown,
 };
 
-static void tick(uv_prepare_t *prepare)
+/* Returns when it must run again. */
+static int64_t run_steps(struct worker *worker, int64_t now_ms)
 {
-    struct worker *worker = prepare->data;
-    if (worker->is_over) {
-        close_worker(worker);
-        return;
-    }
-    int64_t now_ms = clock_boottime_ms();
     check_lease(worker, now_ms);
     int64_t due_ms = INT64_MAX;
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
@@ -254,6 +283,25 @@ static void tick(uv_prepare_t *prepare)
         due_ms = min(due_ms, step_due_ms);
     }
     stats_warn_if_only_failed(worker);
+    return due_ms;
+}
+
+static void tick(uv_prepare_t *prepare)
+{
+    struct worker *worker = prepare->data;
+    if (worker->is_over && worker->process.command == NULL) {
+        close_worker(worker);
+        return;
+    }
+    int64_t now_ms = clock_boottime_ms();
+    int64_t due_ms = worker->routine_tick_at_ms;
+    bool may_wait = worker->news == WORKER_NEWS_ROUTINE && now_ms < due_ms;
+    worker->news = WORKER_NEWS_UNKNOWN;
+    if (!may_wait) {
+        due_ms = run_steps(worker, now_ms);
+        int64_t routine_ms = min(ROUTINE_MS, worker->options.commit_interval_ms);
+        worker->routine_tick_at_ms = min(due_ms, now_ms + routine_ms);
+    }
 
     if (due_ms == INT64_MAX) {
         uv_timer_stop(&worker->timer);
@@ -278,6 +326,8 @@ static void open_worker(struct worker *worker)
     worker->transport = transport_new(
         &worker->loop, &worker->options.nodes,
         max(TIMEOUT_MIN_MS, min(worker->options.session_timeout_ms / 10, TIMEOUT_MAX_MS)));
+    worker->runner = worker->options.has_all_shards ? &shared_run_runner : &own_process_runner;
+    worker->null_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
     watchdog_init(&worker->watchdog);
     copies_init(&worker->copies);
     member_init(worker);

@@ -217,6 +217,7 @@ static void on_response(void *ctx, const struct transport_response *response)
 {
     struct worker *worker = ctx;
     struct work_member *member = &worker->member;
+    worker_note_news(worker, WORKER_NEWS_URGENT);
     member->is_in_flight = false;
     member->has_failed = response->status / 100 != 2;
     bool is_heartbeat = member->state != MEMBER_LEAVING && member->state != MEMBER_CREATING;
@@ -318,7 +319,9 @@ static json_t *join_request(const struct worker *worker)
     json_t *body = json_object();
     json_object_set_new(body, "topics", array_of(options->topics, options->topics_count));
     json_object_set_new(body, "session_timeout_ms", json_integer(options->session_timeout_ms));
-    json_object_set_new(body, "release_timeout_ms", json_integer(release_timeout_ms));
+    if (options_limit_handover(options)) {
+        json_object_set_new(body, "release_timeout_ms", json_integer(release_timeout_ms));
+    }
     json_object_set_new(body, "capacity", json_integer(options->capacity));
     set_if_given(body, "address", options->address);
     set_if_given(body, "name", options->name);
@@ -328,7 +331,7 @@ static json_t *join_request(const struct worker *worker)
     }
     set_if_given(body, "start_from", options->start_from);
     json_object_set_new(body, "process", json_sprintf("%s:%d", host, (int)getpid()));
-    if (options->prepare != NULL) {
+    if (options_prepare(options)) {
         json_object_set_new(body, "prepare_timeout_ms", json_integer(options->prepare_timeout_ms));
     }
 
@@ -417,6 +420,9 @@ static bool can_leave(const struct worker *worker)
 int64_t member_tick(struct worker *worker, int64_t now_ms)
 {
     struct work_member *member = &worker->member;
+    if (worker->is_over) {
+        return INT64_MAX;
+    }
     bool leaves = can_leave(worker);
     bool begins_drain = worker->drain_end_ms != 0 && !member->is_draining;
     enum assignment_urgency urgency = ASSIGNMENT_URGENT;

@@ -14,6 +14,7 @@
 
 enum {
     STOP_TIMEOUT_MS = 10000,
+    ALL_SHARDS_SHUTDOWN_MS = 60000,
     RESTART_BACKOFF_MAX_MS = 10000,
     COMMIT_INTERVAL_MS = 200,
     SESSION_MS = 10000,
@@ -152,6 +153,12 @@ static const char *parse_option(struct options *options, int option)
             return parse_topic(options);
         case OPTIONS_KEY_SINGLE:
             return parse_single(options);
+        case OPTIONS_KEY_ALL_SHARDS:
+            options->has_all_shards = true;
+            return NULL;
+        case OPTIONS_KEY_WARM_UP:
+            options->warms_up = true;
+            return NULL;
         case OPTIONS_KEY_CRON:
             return parse_cron(options);
         case OPTIONS_KEY_MISSED:
@@ -213,6 +220,24 @@ static const char *parse_option(struct options *options, int option)
     }
 }
 
+static const char *complete_all_shards(struct options *options)
+{
+    if (!options->has_all_shards) {
+        return options->warms_up ? "--warm-up requires --all-shards; otherwise use --prepare"
+                                 : NULL;
+    }
+    if (options->schedule != NULL) {
+        return "--all-shards cannot be combined with --cron";
+    }
+    if (options->prepare != NULL || options->discard != NULL) {
+        return "--all-shards cannot be combined with --prepare or --discard; use --warm-up";
+    }
+    if (!options->has_stop_timeout) {
+        options->stop_timeout_ms = ALL_SHARDS_SHUTDOWN_MS;
+    }
+    return NULL;
+}
+
 /* Checks the options against each other, and sets the defaults that depend on another option. */
 static const char *complete(struct options *options)
 {
@@ -230,13 +255,17 @@ static const char *complete(struct options *options)
     if (options->restart_timeout_ms > 0 && options->name == NULL) {
         return "--restart-timeout requires --name";
     }
-    if (options->prepare == NULL && options->prepare_timeout_ms > 0) {
-        return "--prepare-timeout requires --prepare";
+    const char *error = complete_all_shards(options);
+    if (error != NULL) {
+        return error;
+    }
+    if (!options_prepare(options) && options->prepare_timeout_ms > 0) {
+        return "--prepare-timeout requires --prepare or --warm-up";
     }
     if (options->prepare == NULL && options->discard != NULL) {
         return "--discard requires --prepare";
     }
-    if (options->prepare != NULL && options->prepare_timeout_ms == 0) {
+    if (options_prepare(options) && options->prepare_timeout_ms == 0) {
         options->prepare_timeout_ms = PREPARE_MS;
     }
 

@@ -36,6 +36,8 @@ struct options {
     const char *labels[OPTIONS_LABELS_MAX];
     size_t labels_count;
     const char *start_from;
+    bool has_all_shards;             /* one process works on all shards */
+    bool warms_up;                   /* that process gets prepare and discard events */
     char **argv;                     /* the command; ends with NULL */
     struct endpoint metrics_address; /* port 0: none */
     int64_t capacity;
@@ -43,7 +45,7 @@ struct options {
     int64_t drain_timeout_ms;
     const char *prepare;        /* a shell command */
     const char *discard;        /* likewise */
-    int64_t prepare_timeout_ms; /* 0 without --prepare */
+    int64_t prepare_timeout_ms; /* 0 without --prepare and --warm-up */
     int64_t stop_timeout_ms;
     bool has_stop_timeout; /* it is not the default */
     int64_t restart_backoff_max_ms;
@@ -62,6 +64,18 @@ struct options {
     int64_t run_timeout_ms; /* 0 without --cron */
     bool repeats_interrupted;
 };
+
+static inline bool options_prepare(const struct options *options)
+{
+    return options->prepare != NULL || options->warms_up;
+}
+
+/* Whether [stop_timeout_ms] holds for every stop, and not only for the shutdown. By default, one
+ * slow shard must not end a process that has thousands. */
+static inline bool options_limit_handover(const struct options *options)
+{
+    return !options->has_all_shards || options->has_stop_timeout;
+}
 
 enum options_result { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_INVALID };
 

@@ -1,5 +1,6 @@
 #include "server/ctl/work/prefix.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,6 +14,32 @@ void prefix_renew(struct prefix *prefix)
     entropy_fill(words, sizeof words);
     snprintf(prefix->text, sizeof prefix->text, "roster-%016" PRIx64 "%016" PRIx64, words[0],
              words[1]);
+}
+
+static bool is_hex(const uint8_t *digits, const uint8_t *end)
+{
+    while (digits < end && isxdigit(*digits)) {
+        digits++;
+    }
+    return digits == end;
+}
+
+struct span prefix_find(struct span line)
+{
+    constexpr size_t prefix_len = sizeof(struct prefix) - 1;
+    const struct span name = SPAN_LITERAL("roster-");
+    while (line.len >= prefix_len) {
+        const uint8_t *start =
+            memmem(line.data, line.len - prefix_len + name.len, name.data, name.len);
+        if (start == NULL) {
+            break;
+        }
+        if (is_hex(start + name.len, start + prefix_len)) {
+            return span_of(start, prefix_len);
+        }
+        line = span_of(start + 1, line.len - (size_t)(start + 1 - line.data));
+    }
+    return SPAN_EMPTY;
 }
 
 static bool is_valid(struct control_line control)

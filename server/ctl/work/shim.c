@@ -66,16 +66,10 @@ static void report(const struct shim *shim)
     }
 
     /* Standard input is still the control socket, which the command must not read. */
-    int null = open("/dev/null", O_RDONLY);
-    if (null < 0) {
+    if (dup2(SHIM_INPUT_FD, STDIN_FILENO) < 0) {
         _exit(SHIM_NOT_EXECUTABLE);
     }
-    if (dup2(null, STDIN_FILENO) < 0) {
-        _exit(SHIM_NOT_EXECUTABLE);
-    }
-    if (null != STDIN_FILENO) {
-        close(null);
-    }
+    close(SHIM_INPUT_FD);
     sigprocmask(SIG_SETMASK, &none, NULL);
     execvp(argv[0], argv);
     int error = errno;
@@ -94,6 +88,7 @@ static bool start(struct shim *shim, char **argv)
         terminal_print_to(stderr, "cannot start a process: %s\n", strerror(errno));
         return false;
     }
+    close(SHIM_INPUT_FD); /* so that the worker learns when the command closes its input */
     setpgid(shim->command, shim->command); /* the command does so, too; one of them is first */
     return true;
 }
@@ -266,11 +261,11 @@ static bool enforce_deadlines(struct shim *shim)
     return shim->is_orphan;
 }
 
-/* Leaves only the standard streams and the watchdog's pipe. The worker cannot see to this, because
- * libcurl opens sockets without FD_CLOEXEC, some of them in other threads. */
+/* Leaves only the standard streams, the command's input and the watchdog's pipe. The worker cannot
+ * see to this, because libcurl opens sockets without FD_CLOEXEC, some of them in other threads. */
 static bool close_other_descriptors(void)
 {
-    closefrom(SHIM_WATCHDOG_FD + 1);
+    closefrom(SHIM_INPUT_FD + 1);
     if (dup2(SHIM_WATCHDOG_FD, SHIM_COMMAND_WATCHDOG_FD) < 0) {
         return false;
     }

@@ -38,6 +38,9 @@
  * Shell scripts use the low descriptors for their own purposes. */
 enum { SHIM_WATCHDOG_FD = 3, SHIM_COMMAND_WATCHDOG_FD = 20 };
 
+/* The descriptor at which the shim gets the command's standard input. */
+enum { SHIM_INPUT_FD = 4 };
+
 enum shim_kill_mode { SHIM_KILL_CONTROL_GROUP, SHIM_KILL_MIXED };
 
 /* The first deadlines start the command, unless they have already passed; later ones replace them.

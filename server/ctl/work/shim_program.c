@@ -14,7 +14,7 @@
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/work/shim.h"
 
-static_assert((int)SHIM_PROGRAM_FD > (int)SHIM_WATCHDOG_FD, "the shim must close this descriptor");
+static_assert((int)SHIM_PROGRAM_FD > (int)SHIM_INPUT_FD, "the shim must close this descriptor");
 
 static void on_check_exit(uv_process_t *process, int64_t status, int signal)
 {

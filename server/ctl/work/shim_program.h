@@ -9,8 +9,8 @@
 
 /* A child gets the descriptor as SHIM_PROGRAM_FD, and executes SHIM_PROGRAM_PATH. Unlike one that
  * closes on exec, it is then still open for an emulator that binfmt_misc starts. */
-enum { SHIM_PROGRAM_FD = 4 };
-#define SHIM_PROGRAM_PATH "/proc/self/fd/4"
+enum { SHIM_PROGRAM_FD = 5 };
+#define SHIM_PROGRAM_PATH "/proc/self/fd/5"
 
 /* Opens the program, and checks that it runs and has this version, so that a worker that cannot
  * start commands takes no shards. Runs [loop], which must have no other work yet.

@@ -7,6 +7,12 @@
 
 enum { STALL_DEFAULT_MS = 60000 };
 
+/* What a silent command is known to be waiting for, or to have left undone. */
+struct stall_cause {
+    const char *location; /* for the leader */
+    const char *advice;   /* for the log */
+};
+
 /* All zero: the command has not reported. */
 struct stall {
     int64_t checked_ms;

@@ -30,6 +30,9 @@ static int64_t due_at_ms(const struct worker *worker, const char *shard)
         int64_t backoff_ms = (int64_t)BACKOFF_MS << min(copy.failures - 1, DOUBLINGS_MAX);
         return copy.ended_ms + min(backoff_ms, BACKOFF_MAX_MS);
     }
+    if (!copy.is_loaded) {
+        return 0;
+    }
     if (worker->standby.refresh_ms == 0) {
         return INT64_MAX;
     }
@@ -64,7 +67,7 @@ static size_t running_loads(const struct worker *worker, int64_t now_ms)
     for (const struct work_task *task = worker->tasks; task != nullptr; task = task->next) {
         bool is_load = task->kind == TASK_WARMUP || task->kind == TASK_STANDBY;
         /* A load that has outlasted the timeout may hang, and must not block the others. */
-        bool is_overdue = task->command != nullptr &&
+        bool is_overdue = task->state != TASK_IDLE &&
                           now_ms >= task->started_ms + worker->options.prepare_timeout_ms;
         if (is_load && !task_is_over(task) && !is_overdue) {
             count++;

@@ -32,6 +32,10 @@ const char *stats_unready_reason(const struct worker *worker)
     if (has_only_failed(&worker->stats)) {
         return only_failed;
     }
+    if (worker->process.failures.count > 0) {
+        return "the worker is not ready, because its command has failed, and has not run for five "
+               "seconds since; see its log";
+    }
     return NULL;
 }
 

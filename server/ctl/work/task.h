@@ -12,7 +12,9 @@
  * command. The line is ignored if the command has already been told to stop.
  *
  * The other kinds of task run --prepare or --discard once, for a shard that this member does not
- * work on. A shard has at most one task that is not over, so its commands never overlap. */
+ * work on. A shard has at most one task that is not over, so its commands never overlap.
+ *
+ * With --all-shards, "the command" of a task is its part of one process: see runner.h. */
 #ifndef CTL_WORK_TASK_H
 #define CTL_WORK_TASK_H
 
@@ -25,6 +27,7 @@
 #include "server/ctl/work/failures.h"
 #include "server/ctl/work/lease.h"
 #include "server/ctl/work/prefix.h"
+#include "server/ctl/work/shared_run.h"
 #include "server/ctl/work/stall.h"
 
 struct worker;
@@ -67,20 +70,24 @@ struct work_task {
     uint64_t sent;
     uint64_t saved;
     int64_t lower_offset; /* the last report, if it is below [offset] and unsent; otherwise -1 */
+    bool is_last_report_lower; /* of this run, whether or not it is sent */
 
     enum task_kind kind;
     bool is_ready;    /* a task of another kind than TASK_WORK has done its job */
     bool is_end_sent; /* a heartbeat was sent after the end of such a task */
     struct buf owner_address;
 
-    struct work_command *command;
-    const char *position_error; /* why an offset or cursor of this run was rejected, or NULL */
-    bool has_reported;          /* the running command has reported something */
-    bool has_run;               /* with --cron: this task has begun the run that [offset] names */
+    struct work_command *command; /* NULL with --all-shards */
+    struct shared_run run;        /* with --all-shards */
+    bool has_failed;              /* see task_fail() */
+    const char *position_error;   /* why an offset or cursor of this run was rejected, or NULL */
+    bool has_reported;            /* the running command has reported something */
+    bool has_run;                 /* with --cron: this task has begun the run that [offset] names */
     struct prefix prefix;
     struct cron_job job;
     struct failures failures;
     struct stall stall;
+    const struct stall_cause *stall_cause; /* NULL: unknown */
     int64_t started_ms;
     int64_t started_offset;  /* [offset] when the command was started */
     int stop_signals_before; /* signals_stop_count() when the command was started */
@@ -108,14 +115,23 @@ int64_t task_tick(struct work_task *task, int64_t now_ms);
 /* Gives the task and its shim the member's lease, which must cover the task. */
 void task_renew(struct work_task *task);
 
-/* Asks a running command to stop. It is killed after --stop-timeout at the latest. */
+/* Asks a running command to stop. It is killed at task_kill_at_ms(). */
 void task_stop(struct work_task *task, int64_t now_ms);
 
 /* Like task_stop(), without a grace period. */
 void task_kill(struct work_task *task, int64_t now_ms);
 
-/* Sends a signal to the main process of the task's command. Returns false if none runs. */
-bool task_forward_signal(struct work_task *task, int number);
+/* Like task_stop(), but the run counts as a failure, unless it was already told to stop. */
+void task_fail(struct work_task *task, struct span error, int64_t now_ms);
+
+/* For the runner: the command has ended, and nothing of it runs any more. */
+void task_end_run(struct work_task *task, struct shim_report report);
+
+/* Whether the command was told to stop. A shim does that by itself when the lease ends. */
+bool task_is_stopped(const struct work_task *task, int64_t now_ms);
+
+/* When a running command must have ended. */
+int64_t task_kill_at_ms(const struct work_task *task);
 
 /* Whether no command runs, and none will. */
 bool task_is_over(const struct work_task *task);

@@ -13,6 +13,8 @@
 #include "server/ctl/work/options.h"
 #include "server/ctl/work/output.h"
 #include "server/ctl/work/probe_port.h"
+#include "server/ctl/work/runner.h"
+#include "server/ctl/work/shared_process.h"
 #include "server/ctl/work/standby.h"
 #include "server/ctl/work/stats.h"
 #include "server/ctl/work/task.h"
@@ -24,11 +26,23 @@ enum { WORKER_STDOUT, WORKER_STDERR, WORKER_OUTPUTS };
 /* Time allowed for the final commit and the release after a command has exited. */
 enum { WORKER_RELEASE_MS = 15000 };
 
+/* What is known to have woken the loop. A tick visits every task, so with thousands of shards in
+ * one process it cannot follow each line. */
+enum worker_news {
+    WORKER_NEWS_UNKNOWN,
+    WORKER_NEWS_ROUTINE, /* output or reports, for which the tick may wait a little */
+    WORKER_NEWS_URGENT,
+};
+
 struct worker {
     uv_loop_t loop;
     uv_prepare_t prepare;
     uv_timer_t timer;
+    enum worker_news news;
+    int64_t routine_tick_at_ms;
     struct options options;
+    const struct runner *runner;
+    struct shared_process process; /* with --all-shards */
     struct work_transport *transport;
     struct probe_port *probe_port; /* NULL without --metrics-address */
     struct work_stats stats;
@@ -36,6 +50,7 @@ struct worker {
     struct work_member member;
     struct watchdog watchdog;
     int shim_fd; /* the program roster-shim; open until this process ends */
+    int null_fd; /* /dev/null; likewise */
     struct output outputs[WORKER_OUTPUTS]; /* our standard output and standard error */
     struct rlimit files;                   /* the limit on open files that the commands get */
     json_t *assignment;                    /* "shards" of the last response */
@@ -45,7 +60,7 @@ struct worker {
     struct standby standby;
     bool has_ever_joined;       /* a heartbeat was accepted */
     bool is_stopping;           /* graceful shutdown has begun */
-    bool is_over;               /* the loop ends */
+    bool is_over;               /* the member has left, and the loop ends with the last command */
     bool has_lost_offset;       /* a last report could not be saved */
     bool has_checked_offsets;   /* a command has reported an offset, or a warning was logged */
     bool has_hinted_prefix;     /* prefix_missing was logged */
@@ -59,6 +74,16 @@ struct worker {
     int64_t signalled_at_ms;    /* time of the last signal that had an effect; 0: there was none */
     int status;                 /* the exit status, if nothing fails from now on */
 };
+
+static inline void worker_note_news(struct worker *worker, enum worker_news news)
+{
+    if (news > worker->news) {
+        worker->news = news;
+    }
+}
+
+/* Passes on a line of a command's output ([fd] 1) or errors (2). [shard] may be NULL. */
+void worker_forward(struct worker *worker, int fd, const char *shard, struct span line);
 
 /* Renews the member's lease after the leader has accepted a heartbeat sent at [sent_ms].
  * assignment_apply() passes it on to the tasks that it covers. */

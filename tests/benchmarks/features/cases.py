@@ -563,6 +563,19 @@ WORK = State(
         )
     ],
 )
+# A command that answers each start with the offset 2, and each stop at once.
+ANSWER = r"""sed -u 's/.*"start".*"control": "\([^"]*\)".*/\1 offset 2/
+    s/.*"stop".*"control": "\([^"]*\)".*/\1 stopped/'"""
+ALL_SHARDS = State(
+    "shards in one process",
+    500,
+    [do.create_shards("bots")],
+    [
+        Case(do.work_through(name, do.work(ANSWER, "--all-shards"), is_paused), WORKED, after=RESET)
+        for name in ["rosterctl work --all-shards"]
+        for is_paused in (False, True)
+    ],
+)
 LIBRARIES = [
     State(
         f"shards in {language}",
@@ -640,6 +653,7 @@ STATES = [
     STREAM,
     USERS,
     WORK,
+    ALL_SHARDS,
     CRON,
     GATEWAY,
     *LIBRARIES,

@@ -26,6 +26,11 @@ def test_page(page, tmp_path):
             assert_groups_stay_healthy(shell)
 
 
+def test_the_worker_in_ruby_is_short():
+    page = (ROOT / "docs/guides/all-shards.md").read_text()
+    assert 0 < page.partition("```ruby\n")[2].partition("```")[0].count("\n") < 40
+
+
 def test_the_guide_to_streams_shows_the_example_in_go():
     source = (ROOT / "rpc/clients/go/kinesis/example/main.go").read_text()
     assert f"\n{source}```" in (ROOT / "docs/guides/streams.md").read_text()

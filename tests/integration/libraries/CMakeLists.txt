@@ -17,8 +17,12 @@ set_tests_properties(libraries.page libraries.python libraries.processes librari
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;PYTHONPATH=${clients}/python")
 add_test(NAME libraries.work COMMAND ${ROSTER_PYTHON} ${clients}/conformance/run --supervisor
     -- ${CMAKE_CURRENT_SOURCE_DIR}/work_counter)
-set_tests_properties(libraries.work PROPERTIES TIMEOUT 600 LABELS integration
-    ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;ROSTERCTL=$<TARGET_FILE:rosterctl>")
+add_test(NAME libraries.all_shards COMMAND ${ROSTER_PYTHON} ${clients}/conformance/run --supervisor
+    --one-process -- ${CMAKE_CURRENT_SOURCE_DIR}/work_counter --all-shards)
+set_tests_properties(libraries.work libraries.all_shards PROPERTIES TIMEOUT 600 LABELS integration
+    ENVIRONMENT
+    "ROSTERD=$<TARGET_FILE:rosterd>;ROSTERCTL=$<TARGET_FILE:rosterctl>;PYTHON=${ROSTER_PYTHON}")
 # These have leases of two seconds, or many workers at once, so no other test may stall them.
-set_tests_properties(libraries.conformance libraries.leases libraries.work PROPERTIES RUN_SERIAL ON)
+set_tests_properties(libraries.conformance libraries.leases libraries.work libraries.all_shards
+    PROPERTIES RUN_SERIAL ON)
 python_test(libraries.edits lint test_mutations.py)

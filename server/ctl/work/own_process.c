@@ -1,0 +1,113 @@
+/* The runner (runner.h) that starts a process for each run. */
+#include <unistd.h>
+
+#include "server/ctl/work/control.h"
+#include "server/ctl/work/environment.h"
+#include "server/ctl/work/runner.h"
+#include "server/ctl/work/worker.h"
+#include "server/system/log/log.h"
+
+/* Takes the beginning of a line of standard output. Returns false if it is to be forwarded. */
+static bool handle_control(struct work_task *task, struct span line, enum line_part part)
+{
+    struct worker *worker = task->worker;
+    struct control_line control = lines_parse_control(line, span_from_cstr(task->prefix.text));
+    if (control.word != CONTROL_NONE) {
+        return control_apply(task, line, part, control);
+    }
+    if (!worker->has_hinted_prefix) {
+        bool saves_offsets = worker->options.schedule == nullptr; /* a cron job does not */
+        const char *advice = prefix_advice(&task->prefix, line, saves_offsets);
+        control_hint_at_prefix(worker, task->shard, advice);
+    }
+    return false;
+}
+
+static void on_line(void *ctx, int fd, struct span line, enum line_part part)
+{
+    struct work_task *task = ctx;
+    bool may_be_control =
+        fd == STDOUT_FILENO && part != LINE_LATER_PIECE && task->kind == TASK_WORK;
+    if (may_be_control) {
+        if (handle_control(task, line, part)) {
+            return;
+        }
+    }
+
+    worker_forward(task->worker, fd, task->shard, line);
+    if (fd == STDERR_FILENO) {
+        failures_note_line(&task->failures, line);
+    }
+}
+
+static void on_end(void *ctx, struct shim_report report)
+{
+    struct work_task *task = ctx;
+    if (report.leftovers > 0 && task->kind == TASK_WORK) {
+        static struct log_rate rate;
+        log_limited(&rate, LOG_LEVEL_WARN, "children_stopped shard=%s count=%d advice=\"%s\"",
+                    task->shard, report.leftovers,
+                    "the command exited before its background processes; make it wait for them");
+    }
+    task->command = nullptr;
+    task_end_run(task, report);
+}
+
+static struct shim_deadlines deadlines_of(const struct work_task *task)
+{
+    return (struct shim_deadlines){
+        /* 0 is in the past, so the shim sends SIGTERM at once. */
+        .term_at_ms = task->state == TASK_STOPPING ? 0 : task->lease.term_at_ms,
+        .kill_at_ms = task_kill_at_ms(task),
+        .stop_timeout_ms = task->worker->options.stop_timeout_ms,
+        .kill_mode = task->worker->options.kill_mode,
+    };
+}
+
+static const char *start(struct work_task *task)
+{
+    struct worker *worker = task->worker;
+    struct environment environment;
+    environment_init(&environment, &worker->options, task);
+    bool is_discard = task->kind == TASK_DISCARD;
+    const char *script = is_discard ? worker->options.discard : worker->options.prepare;
+    char *shell_argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char *)(uintptr_t)script, nullptr};
+    struct command_spec spec = {
+        .argv = task->kind == TASK_WORK ? worker->options.argv : shell_argv,
+        .env = environment.entries,
+        .files = &worker->files,
+        .input_fd = worker->null_fd,
+        .watchdog_fd = worker->watchdog.write_end,
+        .shim_fd = worker->shim_fd,
+        .ctx = task,
+        .line = on_line,
+        .end = on_end,
+    };
+
+    int error;
+    struct shim_deadlines deadlines = deadlines_of(task);
+    task->command = command_start(&worker->loop, &spec, &deadlines, &error);
+    environment_close(&environment);
+    return task->command == nullptr ? uv_strerror(error) : nullptr;
+}
+
+static void update(struct work_task *task)
+{
+    struct shim_deadlines deadlines = deadlines_of(task);
+    command_set_deadlines(task->command, &deadlines);
+}
+
+static int64_t tick(struct work_task *task, int64_t now_ms)
+{
+    command_tick(task->command, now_ms); /* may end the command, and make the task idle */
+    if (task->state != TASK_STOPPING) {
+        return INT64_MAX;
+    }
+    int64_t kill_at_ms = task_kill_at_ms(task);
+    if (now_ms >= kill_at_ms) {
+        task->stop_kill_at_ms = kill_at_ms; /* a renewed lease must not put the kill off any more */
+    }
+    return command_enforce_kill(task->command, kill_at_ms, now_ms);
+}
+
+const struct runner own_process_runner = {.start = start, .update = update, .tick = tick};

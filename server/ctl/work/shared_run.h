@@ -1,0 +1,53 @@
+/* With --all-shards, a run of a task is a conversation with the shared process (shared_process.h).
+ * docs/guides/all-shards.md has its events and lines.
+ *
+ *     start ... [stop] ... "stopped"
+ *     prepare ... [stop] ... "ready", "failed" or "stopped"
+ *     discard
+ *
+ * The queue of events is bounded, because only a stop is added to a full one, and a run has one
+ * stop. All else waits in its task. */
+#ifndef SERVER_CTL_WORK_SHARED_RUN_H
+#define SERVER_CTL_WORK_SHARED_RUN_H
+
+#include <stdint.h>
+
+#include "server/ctl/work/lines.h"
+
+struct worker;
+struct work_task;
+
+/* The "flush" lines that have no answer yet. All wait for the position of the last one. */
+struct flush {
+    uint64_t count;
+    uint64_t report; /* the work_task.reported that has the position */
+    int64_t offset;
+    const char *error; /* why the position is not stored, or null */
+};
+
+struct shared_run {
+    uint64_t first_event_end; /* see input_put() */
+    bool is_stop_sent;
+    bool has_spoken; /* the command has printed a control line for it */
+    struct flush flush;
+};
+
+/* Whether a task that is due must wait for the process, or for room in its input. The loop ticks
+ * when that changes. */
+bool shared_run_must_wait(const struct work_task *task, int64_t now_ms);
+
+/* Takes the beginning of a line of standard output. Returns false if it is to be forwarded. */
+[[nodiscard]] bool shared_run_handle_line(struct worker *worker,
+                                          struct span line,
+                                          enum line_part part);
+
+/* Ends the run, and with it the effect of its prefix. */
+void shared_run_end(struct work_task *task);
+
+/* Whether the command waits until the next heartbeat has stored its position. */
+bool shared_run_awaits_commit(const struct work_task *task);
+
+/* The leader has rejected the position that the last heartbeat had. */
+void shared_run_note_rejection(struct work_task *task);
+
+#endif

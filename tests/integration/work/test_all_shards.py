@@ -1,0 +1,374 @@
+"""`rosterctl work --all-shards`. The tests play the command's part. The conformance suite has
+what this mode shares with the libraries."""
+
+import json
+import os
+import signal
+import socket
+import subprocess
+import time
+import urllib.error
+import urllib.request
+
+from tests.harness.programs import ROSTERCTL
+from tests.integration.work import fixtures
+
+# It prints what the test writes to the FIFO "say", and notes its events.
+SPEAK = 'echo $$ >>"$T/pids"; cat "$T/say" & echo $! >>"$T/children"; '
+LISTEN = 'cat >>"$T/events"; '
+PUPPET = SPEAK + LISTEN + 'echo closed >"$T/input"'
+A, B = "jobs/a", "jobs/b"
+
+
+class AllShards(fixtures.WorkTest):
+    def start(self, assignment, *options, script=PUPPET):
+        traces = f"{self.directory}/traces"
+        os.mkdir(traces)
+        os.mkfifo(f"{traces}/say")
+        self.fifo = self.enterContext(open(f"{traces}/say", "r+b", buffering=0))
+        self.coordinator.assign(assignment)
+        self.worker = self.work(script, "--all-shards", *options)
+        return self.worker
+
+    def pids(self):
+        return self.worker.wait_trace("pids").split()
+
+    def events(self, kind, shard=None):
+        path = self.worker.traces / "events"
+        lines = path.read_text().split("\n")[:-1] if path.exists() else []
+        events = (event for event in map(json.loads, lines) if event["event"] == kind)
+        return [event for event in events if shard in (None, event["shard"])]
+
+    def event(self, kind, shard=A, number=1):
+        self.wait(lambda: len(self.events(kind, shard)) >= number, f"no {kind} for {shard}")
+        return self.events(kind, shard)[number - 1]
+
+    def say(self, event, *lines):
+        self.fifo.write("".join(f"{event['control']} {line}\n" for line in lines).encode())
+
+    def sent(self, field, shard=A):
+        bodies = (event.body for event in self.coordinator.of("heartbeat"))
+        return [body[field][shard] for body in bodies if shard in body.get(field, ())]
+
+    def wait_sent(self, field, shard=A):
+        return self.wait(lambda: self.sent(field, shard), f"no {field} for {shard}")[-1]
+
+    def wait_heartbeats(self):
+        goal = len(self.coordinator.of("heartbeat")) + 3
+        self.wait(lambda: len(self.coordinator.of("heartbeat")) >= goal, "no heartbeats")
+
+
+class LongSession(AllShards):
+    session_ms = 600_000
+
+    def test_a_shard_is_released_only_after_its_confirmation(self):
+        node = self.coordinator
+        node.offsets[A], node.texts[A], node.times[A] = 17, "é\u2028", 1700000000000
+        self.start({A: 5, B: 6})
+        start = self.event("start")
+        self.assertEqual(
+            start,
+            {
+                **{"event": "start", "shard": A, "control": start["control"], "owner_epoch": 5},
+                **{"offset": 17, "text": "é\u2028", "timestamp_ms": 1700000000000},
+            },
+        )
+        self.assertTrue((self.worker.traces / "events").read_text().isascii())
+        self.assertNotIn("release_timeout_ms", node.of("heartbeat")[0].body)
+
+        node.assign({B: 6})
+        stop = {"event": "stop", "shard": A, "control": start["control"]}
+        self.assertEqual(self.event("stop"), stop)
+        self.say(start, "offset 18", "load 2.5", "lag 3")
+        self.assertEqual((self.wait_sent("load"), self.wait_sent("lag")), (2.5, 3))
+        self.wait_heartbeats()
+        self.assertEqual(self.sent("released"), [])
+        self.say(start, "offset 19", "stopped")
+        self.assertEqual(self.wait_sent("released"), 5)
+        self.assertEqual(node.offsets[A], 19)
+        self.assertEqual((len(self.pids()), self.events("stop")), (1, [stop]))
+
+    def test_a_late_line_neither_undoes_a_seek_nor_releases_newer_work(self):
+        node = self.coordinator
+        node.offsets[A] = 100
+        self.start({A: 5})
+        old = self.event("start")
+        node.assign({})
+        self.say(self.event("stop"), "stopped")
+        self.wait_sent("released")
+        node.offsets[A] = 3
+        node.assign({A: 9})
+        self.assertEqual(self.event("start", number=2)["offset"], 3)
+        node.assign({})
+        self.event("stop", number=2)
+
+        self.say(old, "offset 101", "finish", "stopped")
+        self.worker.wait_log("its start has ended", count=3)
+        self.wait_heartbeats()
+        self.assertEqual((node.offsets[A], self.sent("finished")), (3, []))
+        self.assertNotIn(9, self.sent("released"))
+
+    def test_a_failure_restarts_only_its_shard(self):
+        self.start({A: 5, B: 6})
+        self.say(self.event("start"), "offset 4", "failed no such table " + "x" * 9000)
+        stop = self.event("stop")
+        self.wait_heartbeats()
+        self.assertEqual(len(self.events("start", A)), 1)
+        self.say(stop, "stopped")
+        failure = self.wait_sent("failures")
+        self.assertEqual(failure["count"], 1)
+        self.assertRegex(failure["last_error"], "^status=failed: no such table x+$")
+        self.worker.wait_log("ended shard=jobs/a status=failed offset=4 pause_ms=500")
+
+        again = self.event("start", number=2)
+        self.assertEqual(again["offset"], 4)
+        self.assertNotEqual(again["control"], stop["control"])
+        self.assertEqual((self.events("stop", B), self.sent("failures", B)), ([], []))
+
+    def test_each_flush_gets_one_answer(self):
+        node = self.coordinator
+        node.hold_s = 60
+        self.start({A: 5}, "--commit-interval=1h")
+        start = self.event("start")
+        self.say(start, "offset 7", "flush", "flush")
+        self.assertEqual(self.event("stored", number=2)["offset"], 7)
+        self.assertEqual(node.offsets[A], 7)
+
+        self.say(start, "offset 6", "flush")
+        self.assertEqual(self.event("not_stored")["reason"], "offsets cannot decrease")
+        node.rejection = "no"
+        self.say(start, "offset 8", "flush")
+        self.assertIn("rejected", self.event("not_stored", number=2)["reason"])
+        node.rejection, node.deny = None, 410
+        self.say(start, "offset 9", "flush")
+        self.assertIn("lease", self.event("not_stored", number=3)["reason"])
+        self.assertEqual(len(self.events("stored")), 2)
+
+    def test_mixed_lines_save_nothing(self):
+        self.start({A: 5, B: 6})
+        other = self.event("start", B)["control"]
+        self.say(self.event("start"), f"cursor page-2{other} offset 3")
+        self.say(self.event("stop"), "stopped")
+        self.assertIn("lock the output", self.wait_sent("failures")["last_error"])
+        self.assertEqual(self.coordinator.offsets, {})
+
+    def test_the_stop_timeout_kills_the_process_but_blames_no_shard(self):
+        self.start({A: 5, B: 6}, "--stop-timeout=300ms")
+        self.say(self.event("start", B), "offset 2")
+        self.wait_sent("offsets", B)
+        first, child = self.pids()[0], self.worker.wait_trace("children")
+        self.coordinator.assign({B: 6})
+        self.wait_sent("released")
+        self.assertFalse(fixtures.alive(first) or fixtures.alive(child))
+        self.assertEqual(self.event("start", B, number=2)["offset"], 2)
+        self.assertRegex(self.worker.log(), "command_killed shard=jobs/a .*--stop-timeout")
+        self.assertNotIn("fail", self.worker.log())
+
+    def test_a_stop_that_hangs_is_a_stall(self):
+        self.coordinator.extra = {"stall_threshold_ms": 200}
+        self.start({A: 5})
+        self.event("start")
+        self.coordinator.assign({})
+        self.wait(
+            lambda: any("not confirmed" in stall["location"] for stall in self.sent("stalled")),
+            "no stall",
+        )
+        self.assertEqual((len(self.pids()), self.sent("released")), (1, []))
+
+    def test_a_command_that_does_not_read_gets_a_bounded_queue_and_every_stop(self):
+        node = self.coordinator
+        node.extra = {"stall_threshold_ms": 200}
+        shards = {f"jobs/{number}": 5 for number in range(3000)}
+        gate = 'until [ -e "$T/read" ]; do sleep 0.1; done; '
+        self.start(shards, script=SPEAK + gate + LISTEN)
+        stalls = self.wait(
+            lambda: [e.body["stalled"] for e in node.of("heartbeat") if "stalled" in e.body],
+            "no stall",
+        )
+        self.assertIn("has not read", next(iter(stalls[0].values()))["location"])
+        self.wait_heartbeats()
+
+        node.assign({})
+        self.wait(lambda: len(node.held) < len(shards), "unsent starts are not released")
+        (self.worker.traces / "read").touch()
+        self.wait(
+            lambda: {stop["shard"] for stop in self.events("stop")} == set(node.held),
+            "not all unreleased shards have a stop",
+        )
+        started = {start["control"] for start in self.events("start")}
+        self.assertEqual(started, {stop["control"] for stop in self.events("stop")})
+        self.assertTrue(0 < len(started) < len(shards) / 2)
+
+    def test_a_silent_shard_whose_start_was_read_is_not_stalled(self):
+        self.coordinator.extra = {"stall_threshold_ms": 200}
+        self.start({A: 5})
+        self.event("start")
+        self.wait_heartbeats()
+        self.assertNotIn("stalled", self.coordinator.of("heartbeat")[-1].body)
+
+    def test_a_shutdown_stops_the_shards_before_the_input_closes(self):
+        exit_gate = '; until [ -e "$T/exit" ]; do sleep 0.1; done'
+        worker = self.start({A: 5}, script=PUPPET + exit_gate)
+        self.event("start")
+        worker.signal(signal.SIGTERM)
+        stop = self.event("stop")
+        self.wait_heartbeats()
+        self.assertIsNone(worker.trace("input"))
+        self.say(stop, "offset 2", "stopped")
+        worker.wait_trace("input")
+
+        # The member does not wait for the exit, but the worker does.
+        worker.wait_log("left group=g")
+        self.assertEqual(self.coordinator.offsets[A], 2)
+        self.assertIsNone(worker.process.poll())
+        (worker.traces / "exit").touch()
+        self.assertEqual(worker.wait(), 0)
+        self.assertIn("command_ended status=0", worker.log())
+        self.assertEqual(len(self.coordinator.of("leave")), 1)
+
+    def test_a_process_that_ignores_the_end_of_its_input_is_killed(self):
+        worker = self.start({}, "--stop-timeout=300ms", script=SPEAK + "exec sleep 999")
+        (pid,) = self.pids()
+        worker.signal(signal.SIGTERM)
+        self.assertEqual(worker.wait(), 0)
+        self.assertFalse(fixtures.alive(pid))
+
+    def test_each_exit_is_a_failure_of_every_shard(self):
+        self.start({A: 5, B: 6}, "--restart-backoff-max=50ms", script="echo no database >&2")
+        for shard in A, B:
+            self.wait(
+                lambda shard=shard: any(f["count"] >= 3 for f in self.sent("failures", shard)),
+                "too few failures",
+            )
+            self.assertIn("status=0: no database", self.wait_sent("failures", shard)["last_error"])
+
+    def test_a_process_that_closes_its_input_fails(self):
+        self.start({A: 5}, script='exec <&-; echo closed >"$T/input"; exec sleep 999')
+        self.worker.wait_trace("input")
+        self.coordinator.assign({A: 5, B: 6})
+        self.assertIn("closed its input", self.wait_sent("failures")["last_error"])
+
+    def test_a_spare_is_unready_while_its_process_fails(self):
+        with socket.create_server(("127.0.0.1", 0)) as unused:
+            address = f"127.0.0.1:{unused.getsockname()[1]}"
+
+        def probe():
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            try:
+                return opener.open(f"http://{address}/readyz").read().decode()
+            except urllib.error.HTTPError as error:
+                return error.read().decode()
+
+        worker = self.start({}, f"--metrics-address={address}")
+        worker.wait_log("joined")
+        self.assertEqual(probe(), "ok\n")
+        os.kill(int(self.pids()[0]), signal.SIGKILL)
+        worker.wait_log("command_failed")
+        self.assertIn("its command has failed", probe())
+        self.wait(lambda: probe() == "ok\n", "it stays unready")
+        self.assertEqual(len(self.pids()), 2)
+
+    def test_a_new_process_prepares_again(self):
+        node = self.coordinator
+        node.prepare = {A: {"offset": 4, "text": "", "address": "peer:80"}}
+        self.start({}, "--warm-up")
+        prepare = self.event("prepare")
+        self.assertEqual((prepare["offset"], prepare["owner_address"]), (4, "peer:80"))
+        self.say(prepare, "offset 9", "ready")
+        self.wait(lambda: node.of("heartbeat")[-1].body.get("ready") == [A], "it is not ready")
+        os.kill(int(self.pids()[0]), signal.SIGKILL)
+        again = self.event("prepare", number=2)
+        self.wait_heartbeats()
+        self.assertNotIn("ready", node.of("heartbeat")[-1].body)
+
+        # The work waits for the end of a warm-up, and must not seem healthy meanwhile.
+        node.prepare, node.extra = {}, {"stall_threshold_ms": 200}
+        node.assign({A: 5})
+        self.assertEqual(self.event("stop")["control"], again["control"])
+        self.assertEqual(self.wait_sent("stalled")["owner_epoch"], 5)
+        self.assertEqual(self.events("start"), [])
+        self.say(again, "stopped")
+        self.assertEqual(self.event("start")["offset"], 0)
+
+    def test_a_signal_is_forwarded_once(self):
+        script = """trap 'echo signal >>"$T/signals"' USR1; echo $$ >"$T/pids"
+            while :; do sleep 0.1; done"""
+        worker = self.start({A: 5, B: 6}, script=script)
+        self.pids()
+        worker.signal(signal.SIGUSR1)
+        worker.wait_log("signal=SIGUSR1 commands=1")
+        worker.wait_trace("signals")
+
+    def test_a_process_for_each_shard_cannot_confirm_a_stop(self):
+        self.coordinator.assign({A: 5})
+        worker = self.work('echo "$ROSTER_CONTROL stopped"; exec sleep 999')
+        worker.wait_log("the word requires --all-shards")
+        self.assertNotIn("ended shard", worker.log())
+
+    def test_options_that_do_not_go_together(self):
+        for options, error in (
+            (["--all-shards", "--cron=@daily"], "cannot be combined with --cron"),
+            (["--all-shards", "--prepare=true"], "use --warm-up"),
+            (["--warm-up"], "requires --all-shards"),
+        ):
+            command = [ROSTERCTL, "work", "--single=one", *options, "--", "true"]
+            result = subprocess.run(command, capture_output=True, text=True, check=False)
+            self.assertEqual(result.returncode, 2)
+            self.assertIn(error, result.stderr)
+
+
+class Leases(AllShards):
+    def test_an_outage_stops_the_shards_and_not_the_process(self):
+        node = self.coordinator
+        self.start({A: 5})
+        start = self.event("start")
+        node.deny = 503
+        self.say(start, "offset 3", "flush")
+        self.event("not_stored")
+        self.say(self.event("stop"), "offset 4", "stopped")
+        self.worker.wait_log("stopped shard=jobs/a")
+        time.sleep(node.valid_ms / 1000)
+        node.deny = 0
+        self.assertEqual(self.event("start", number=2)["offset"], 4)
+        self.assertEqual(len(self.pids()), 1)
+
+    def test_the_end_of_the_lease_kills_unconfirmed_work(self):
+        node = self.coordinator
+        self.start({A: 5})
+        start = self.event("start")
+        first, child = self.pids()[0], self.worker.wait_trace("children")
+        node.deny = 503
+        self.say(start, "offset 3")
+        self.wait_dead(first)
+        self.wait_dead(child)
+        self.wait(lambda: len(self.pids()) == 2, "no new process")
+        self.assertEqual(len(self.events("start")), 1)
+        node.deny = 0
+        self.assertEqual(self.event("start", number=2)["offset"], 3)
+        self.assertRegex(self.worker.log(), "command_killed shard=jobs/a .*lease")
+        self.assertEqual(self.sent("failures"), [])
+
+    def test_a_frozen_worker_loses_its_process_only_if_that_has_work(self):
+        worker = self.start({})
+        (pid,) = self.pids()
+        worker.signal(signal.SIGSTOP)
+        time.sleep(self.coordinator.valid_ms / 1000)
+        self.assertTrue(fixtures.alive(pid))
+        self.coordinator.assign({A: 5})
+        worker.signal(signal.SIGCONT)
+        self.event("start")
+        worker.signal(signal.SIGSTOP)
+        self.wait_dead(pid)
+        worker.signal(signal.SIGCONT)
+        self.event("start", number=2)
+
+    def test_a_frozen_shim_is_killed(self):
+        worker = self.start({A: 5})
+        self.event("start")
+        shim = worker.log().partition("command_started shim=")[2].split()[0]
+        first, child = self.pids()[0], worker.wait_trace("children")
+        os.kill(int(shim), signal.SIGSTOP)
+        self.coordinator.deny = 503
+        self.wait_dead(first)
+        self.wait_dead(child)
+        worker.wait_log("command_started", count=2)
