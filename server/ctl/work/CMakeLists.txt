@@ -13,6 +13,7 @@ add_library(ctlwork STATIC
     entrypoint.c
     environment.c
     failures.c
+    flushes.c
     input.c
     last_good.c
     lease.c

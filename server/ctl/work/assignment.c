@@ -67,7 +67,7 @@ static enum assignment_urgency urgency_of(const struct worker *worker, const str
     if (is_to_release(task) && !is_release_sent) {
         return ASSIGNMENT_URGENT;
     }
-    if (shared_run_awaits_commit(task)) {
+    if (flushes_await_commit(&task->run.flushes, task->saved)) {
         return ASSIGNMENT_URGENT;
     }
     if (task->reported > task->sent) {
@@ -403,7 +403,7 @@ static void add_tasks(struct worker *worker, json_t *busy, json_t *response)
     }
     copies_update(worker, busy, json_object_get(response, "prepare"));
     add_assigned(worker, busy);
-    if (options_prepare(&worker->options)) {
+    if (options_has_warm_up(&worker->options)) {
         add_loads(worker, busy, json_object_get(response, "prepare"), TASK_WARMUP);
         add_loads(worker, busy, json_object_get(response, "standby_positions"), TASK_STANDBY);
     }
@@ -473,7 +473,8 @@ static bool update_task(struct work_task *task, const json_t *response)
     }
     if (is_rejected) {
         task->may_finish = false;
-        shared_run_note_rejection(task);
+        flushes_fail(&task->run.flushes, task->saved, task->sent,
+                     "the cluster has rejected the position");
     }
     if (!task->is_left_out) {
         failures_ack(&task->failures);

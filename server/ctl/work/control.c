@@ -153,22 +153,13 @@ static bool store_control(struct work_task *task, struct span line, struct contr
         task->lag = control.number;
     } else if (control.word == CONTROL_TIME_LAG) {
         task->time_lag_ms = control.number;
-    } else if (control.word != CONTROL_ALIVE) {
+    } else if (control_is_run_word(control.word)) {
         control_log_ignored(task, line,
                             control.word == CONTROL_READY ? "only a prepare event is answered so"
                                                           : "the word requires --all-shards");
         return false;
     }
     return true;
-}
-
-void control_hint_at_prefix(struct worker *worker, const char *shard, const char *advice)
-{
-    if (advice != nullptr && !worker->has_hinted_prefix) {
-        worker->has_hinted_prefix = true;
-        worker->has_checked_offsets = true; /* no_offset would suggest another cause */
-        log_event(LOG_LEVEL_WARN, "prefix_missing shard=%s advice=\"%s\"", shard, advice);
-    }
 }
 
 bool control_apply(struct work_task *task,

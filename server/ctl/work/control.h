@@ -4,7 +4,6 @@
 
 #include "server/ctl/work/lines.h"
 
-struct worker;
 struct work_task;
 
 /* [control] is what [line] says. Returns false if the line is to be forwarded as output. */
@@ -14,8 +13,5 @@ struct work_task;
                                  struct control_line control);
 
 void control_log_ignored(const struct work_task *task, struct span line, const char *reason);
-
-/* Logs the first [advice] from prefix_advice() that is not null. */
-void control_hint_at_prefix(struct worker *worker, const char *shard, const char *advice);
 
 #endif

@@ -75,6 +75,12 @@ enum control_word {
     CONTROL_READY,
 };
 
+/* Whether only --all-shards has the word. */
+static inline bool control_is_run_word(enum control_word word)
+{
+    return word >= CONTROL_STOPPED;
+}
+
 struct control_line {
     enum control_word word;
     const char *error; /* what is wrong with the line, or NULL. The rest is then unset */

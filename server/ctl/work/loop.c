@@ -327,7 +327,6 @@ static void open_worker(struct worker *worker)
         &worker->loop, &worker->options.nodes,
         max(TIMEOUT_MIN_MS, min(worker->options.session_timeout_ms / 10, TIMEOUT_MAX_MS)));
     worker->runner = worker->options.has_all_shards ? &shared_run_runner : &own_process_runner;
-    worker->null_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
     watchdog_init(&worker->watchdog);
     copies_init(&worker->copies);
     member_init(worker);
@@ -380,6 +379,11 @@ int loop_run(struct worker *worker)
             "rosterctl work: cannot supervise commands: PR_SET_CHILD_SUBREAPER: %s. Under "
             "emulation, use the build for this machine's architecture.\n",
             strerror(errno));
+        return WORK_REJECTED;
+    }
+    worker->null_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (worker->null_fd < 0) {
+        terminal_print_to(stderr, "rosterctl work: /dev/null: %s\n", strerror(errno));
         return WORK_REJECTED;
     }
     raise_files_limit(worker);

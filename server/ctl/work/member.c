@@ -319,7 +319,7 @@ static json_t *join_request(const struct worker *worker)
     json_t *body = json_object();
     json_object_set_new(body, "topics", array_of(options->topics, options->topics_count));
     json_object_set_new(body, "session_timeout_ms", json_integer(options->session_timeout_ms));
-    if (options_limit_handover(options)) {
+    if (options_has_handover_limit(options)) {
         json_object_set_new(body, "release_timeout_ms", json_integer(release_timeout_ms));
     }
     json_object_set_new(body, "capacity", json_integer(options->capacity));
@@ -331,7 +331,7 @@ static json_t *join_request(const struct worker *worker)
     }
     set_if_given(body, "start_from", options->start_from);
     json_object_set_new(body, "process", json_sprintf("%s:%d", host, (int)getpid()));
-    if (options_prepare(options)) {
+    if (options_has_warm_up(options)) {
         json_object_set_new(body, "prepare_timeout_ms", json_integer(options->prepare_timeout_ms));
     }
 

@@ -259,13 +259,13 @@ static const char *complete(struct options *options)
     if (error != NULL) {
         return error;
     }
-    if (!options_prepare(options) && options->prepare_timeout_ms > 0) {
+    if (!options_has_warm_up(options) && options->prepare_timeout_ms > 0) {
         return "--prepare-timeout requires --prepare or --warm-up";
     }
     if (options->prepare == NULL && options->discard != NULL) {
         return "--discard requires --prepare";
     }
-    if (options_prepare(options) && options->prepare_timeout_ms == 0) {
+    if (options_has_warm_up(options) && options->prepare_timeout_ms == 0) {
         options->prepare_timeout_ms = PREPARE_MS;
     }
 

@@ -65,14 +65,14 @@ struct options {
     bool repeats_interrupted;
 };
 
-static inline bool options_prepare(const struct options *options)
+static inline bool options_has_warm_up(const struct options *options)
 {
     return options->prepare != NULL || options->warms_up;
 }
 
 /* Whether [stop_timeout_ms] holds for every stop, and not only for the shutdown. By default, one
  * slow shard must not end a process that has thousands. */
-static inline bool options_limit_handover(const struct options *options)
+static inline bool options_has_handover_limit(const struct options *options)
 {
     return !options->has_all_shards || options->has_stop_timeout;
 }

@@ -7,20 +7,30 @@
 #include "server/ctl/work/worker.h"
 #include "server/system/log/log.h"
 
+static void hint_at_prefix(const struct work_task *task, struct span line)
+{
+    struct worker *worker = task->worker;
+    if (worker->has_hinted_prefix) {
+        return;
+    }
+    bool saves_offsets = worker->options.schedule == nullptr; /* a cron job does not */
+    const char *advice = prefix_advice(&task->prefix, line, saves_offsets);
+    if (advice != nullptr) {
+        worker->has_hinted_prefix = true;
+        worker->has_checked_offsets = true; /* no_offset would suggest another cause */
+        log_event(LOG_LEVEL_WARN, "prefix_missing shard=%s advice=\"%s\"", task->shard, advice);
+    }
+}
+
 /* Takes the beginning of a line of standard output. Returns false if it is to be forwarded. */
 static bool handle_control(struct work_task *task, struct span line, enum line_part part)
 {
-    struct worker *worker = task->worker;
     struct control_line control = lines_parse_control(line, span_from_cstr(task->prefix.text));
-    if (control.word != CONTROL_NONE) {
-        return control_apply(task, line, part, control);
+    if (control.word == CONTROL_NONE) {
+        hint_at_prefix(task, line);
+        return false;
     }
-    if (!worker->has_hinted_prefix) {
-        bool saves_offsets = worker->options.schedule == nullptr; /* a cron job does not */
-        const char *advice = prefix_advice(&task->prefix, line, saves_offsets);
-        control_hint_at_prefix(worker, task->shard, advice);
-    }
-    return false;
+    return control_apply(task, line, part, control);
 }
 
 static void on_line(void *ctx, int fd, struct span line, enum line_part part)

@@ -14,8 +14,6 @@
 constexpr int64_t HEALTHY_MS = 5000;
 /* A process usually closes its input by exiting. This leaves it time to say why. */
 constexpr int64_t LOST_INPUT_MS = 1000;
-/* For the descendants that the process leaves behind, unless --stop-timeout is given. */
-constexpr int64_t LEFTOVERS_MS = 10000;
 constexpr int64_t RETRY_MS = 10;
 
 static void on_line(void *ctx, int fd, struct span line, enum line_part part)
@@ -65,15 +63,12 @@ static struct deadline earliest_deadline(const struct worker *worker)
     return earliest;
 }
 
-/* The process gets no SIGTERM first, since it has had the stop events. */
-static struct shim_deadlines shim_deadlines_of(const struct options *options, int64_t kill_at_ms)
+/* Nothing gets SIGTERM. The process has had its stop events. A child that outlives it would seem to
+ * work on, and might take the end of its loop for that of its shard. */
+static struct shim_deadlines shim_deadlines_of(int64_t kill_at_ms)
 {
     return (struct shim_deadlines){
-        .term_at_ms = kill_at_ms,
-        .kill_at_ms = kill_at_ms,
-        .stop_timeout_ms = options->has_stop_timeout ? options->stop_timeout_ms : LEFTOVERS_MS,
-        .kill_mode = options->kill_mode,
-    };
+        .term_at_ms = kill_at_ms, .kill_at_ms = kill_at_ms, .kill_mode = SHIM_KILL_MIXED};
 }
 
 /* Returns whether the shim has the deadline of every run. */
@@ -85,7 +80,7 @@ static bool update_deadline(struct worker *worker)
     if (deadline.at_ms == process->kill_at_ms && !process->is_deadline_unsent) {
         return true;
     }
-    struct shim_deadlines deadlines = shim_deadlines_of(&worker->options, deadline.at_ms);
+    struct shim_deadlines deadlines = shim_deadlines_of(deadline.at_ms);
     process->is_deadline_unsent = !command_set_deadlines(process->command, &deadlines);
     /* A shim that takes no message has a deadline that we must enforce, too. */
     if (!process->is_deadline_unsent || deadline.at_ms < process->kill_at_ms) {
@@ -183,7 +178,9 @@ static void on_end(void *ctx, struct shim_report report)
 
     process->command = nullptr;
     input_free(process->input);
+    process->input = nullptr;
     json_decref(process->runs);
+    process->runs = nullptr;
 }
 
 /* Returns 0 or a libuv code. */
@@ -209,7 +206,7 @@ static int spawn(struct worker *worker)
         .line = on_line,
         .end = on_end,
     };
-    struct shim_deadlines deadlines = shim_deadlines_of(&worker->options, INT64_MAX);
+    struct shim_deadlines deadlines = shim_deadlines_of(INT64_MAX);
     process->command = command_start(&worker->loop, &spec, &deadlines, &error);
     environment_close(&environment);
     close(input_fd);

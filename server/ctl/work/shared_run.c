@@ -47,49 +47,32 @@ static json_t *first_event_new(const struct work_task *task)
     return event;
 }
 
-/* ---- Flushes ---- */
-
-static void add_flush(struct work_task *task)
+static json_t *answer_new(const struct work_task *task, struct flush flush)
 {
-    struct flush *flush = &task->run.flush;
-    flush->count++;
-    flush->report = task->reported;
-    flush->offset = task->offset;
-    flush->error = task->is_last_report_lower ? "offsets cannot decrease" : task->position_error;
-}
-
-bool shared_run_awaits_commit(const struct work_task *task)
-{
-    const struct flush *flush = &task->run.flush;
-    return flush->count > 0 && flush->error == nullptr && task->saved < flush->report;
-}
-
-void shared_run_note_rejection(struct work_task *task)
-{
-    if (shared_run_awaits_commit(task) && task->sent >= task->run.flush.report) {
-        task->run.flush.error = "the cluster has rejected the position";
+    json_t *event = event_new(task, flush.error == nullptr ? "stored" : "not_stored");
+    if (flush.error == nullptr) {
+        json_object_set_new(event, "offset", json_integer(flush.offset));
+    } else {
+        json_object_set_new(event, "reason", json_string(flush.error));
     }
+    return event;
 }
 
 static void answer_flushes(struct work_task *task, int64_t now_ms)
 {
     struct worker *worker = task->worker;
-    struct flush *flush = &task->run.flush;
-    if (shared_run_awaits_commit(task)) {
-        /* The command must get on with its stop, and a fenced member commits only after that. */
-        if (lease_is_valid(&task->lease, now_ms) && worker->member.state == MEMBER_ACTIVE) {
-            return;
-        }
-        flush->error = "the lease is ending; the position may still be stored";
+    struct flushes *flushes = &task->run.flushes;
+    /* The command must get on with its stop, and a fenced member commits only after that. */
+    if (!lease_is_valid(&task->lease, now_ms) || worker->member.state != MEMBER_ACTIVE) {
+        flushes_fail(flushes, task->saved, task->reported,
+                     "the lease is ending; the position may still be stored");
     }
-    for (; flush->count > 0 && !input_is_full(worker->process.input); flush->count--) {
-        json_t *event = event_new(task, flush->error == nullptr ? "stored" : "not_stored");
-        if (flush->error == nullptr) {
-            json_object_set_new(event, "offset", json_integer(flush->offset));
-        } else {
-            json_object_set_new(event, "reason", json_string(flush->error));
+    while (!input_is_full(worker->process.input)) {
+        struct flush flush;
+        if (!flushes_take(flushes, task->saved, &flush)) {
+            break;
         }
-        input_put(worker->process.input, event);
+        input_put(worker->process.input, answer_new(task, flush));
     }
 }
 
@@ -104,15 +87,18 @@ bool shared_run_must_wait(const struct work_task *task, int64_t now_ms)
     if (task->kind == TASK_DISCARD) {
         return !task->worker->is_stopping; /* then no process will come that it could wait for */
     }
-    /* Each failure of the process is one of each shard, so that these move to another worker. */
+    /* Each failure of the process must be one of each shard, so that these move to another worker.
+     * So work that the process has not tried is started in its back-off, only to fail. */
+    bool is_in_backoff = now_ms < process->restart_at_ms;
     bool has_tried = task->started_ms >= process->started_ms;
-    return task->kind != TASK_WORK || has_tried || now_ms >= process->restart_at_ms;
+    bool is_to_fail = task->kind == TASK_WORK && is_in_backoff && !has_tried;
+    return !is_to_fail;
 }
 
 static const char *start(struct work_task *task)
 {
     struct shared_process *process = &task->worker->process;
-    task->run = (struct shared_run){0};
+    task->run = (struct shared_run){.is_silent = task->stall.checked_ms == 0};
     if (process->command == nullptr) {
         return task->kind == TASK_DISCARD ? nullptr : process->failures.error;
     }
@@ -135,16 +121,13 @@ static struct work_task *find_task(const struct worker *worker, struct span pref
     return (struct work_task *)(intptr_t)json_integer_value(address); /* NOLINT(*-no-int-to-ptr) */
 }
 
-/* Silence is no stall in work that has never reported, unless it has such a [cause]. */
+/* Silence is no stall in work that has never reported, except while it has a [cause]. */
 static void set_stall_cause(struct work_task *task, const struct stall_cause *cause, int64_t now_ms)
 {
-    bool is_watched = task->stall.checked_ms != 0;
-    if (cause != nullptr && !is_watched) {
-        stall_note_report(&task->stall, true, now_ms);
-    }
-    bool has_lost_cause = cause == nullptr && task->stall_cause != nullptr;
-    if (has_lost_cause && !task->run.has_spoken && task->stall.restarts == 0) {
+    if (task->run.is_silent && cause == nullptr) {
         task->stall = (struct stall){0};
+    } else if (task->run.is_silent && task->stall_cause == nullptr) {
+        stall_note_report(&task->stall, true, now_ms);
     }
     task->stall_cause = cause;
 }
@@ -152,7 +135,7 @@ static void set_stall_cause(struct work_task *task, const struct stall_cause *ca
 void shared_run_end(struct work_task *task)
 {
     json_object_del(task->worker->process.runs, task->prefix.text);
-    task->run = (struct shared_run){0};
+    flushes_close(&task->run.flushes);
     set_stall_cause(task, nullptr, clock_boottime_ms());
     task_end_run(task, (struct shim_report){0});
 }
@@ -231,71 +214,85 @@ static void store_failure(struct work_task *task, struct span error)
     task_fail(task, error, clock_boottime_ms());
 }
 
-/* These two take a well-formed line, and return false if its word is not theirs. */
-static bool handle_load_word(struct work_task *task, struct control_line control)
+static void end_load(struct work_task *task, struct control_line control)
 {
     if (control.word == CONTROL_FAILED) {
         store_failure(task, control.metadata.text);
     } else if (control.word == CONTROL_STOPPED) {
         task_fail(task, SPAN_EMPTY, clock_boottime_ms()); /* unless it was told to stop */
-    } else if (control.word != CONTROL_READY) {
-        return false;
     }
     if (task->state != TASK_IDLE) {
         shared_run_end(task);
     }
-    return true;
 }
 
-static bool handle_work_word(struct work_task *task, struct control_line control)
+static void add_flush(struct work_task *task)
 {
-    if (control.word == CONTROL_STOPPED) {
+    const char *error =
+        task->is_last_report_lower ? "offsets cannot decrease" : task->position_error;
+    flushes_add(&task->run.flushes, task->reported, task->offset, error);
+}
+
+/* Takes a word that only --all-shards has. Returns false if the task's run cannot take it. */
+static bool apply_run_word(struct work_task *task, struct control_line control)
+{
+    bool is_work = task->kind == TASK_WORK;
+    if (control.word == (is_work ? CONTROL_READY : CONTROL_FLUSH)) {
+        return false;
+    }
+    if (!is_work) {
+        end_load(task, control);
+    } else if (control.word == CONTROL_STOPPED) {
         shared_run_end(task);
     } else if (control.word == CONTROL_FAILED) {
         store_failure(task, control.metadata.text);
-    } else if (control.word == CONTROL_FLUSH) {
-        add_flush(task);
     } else {
-        return false;
+        add_flush(task);
     }
+    worker_note_news(task->worker, WORKER_NEWS_URGENT);
     return true;
+}
+
+static struct control_line parse(const struct work_task *task, struct span line)
+{
+    struct span prefix = span_from_cstr(task->prefix.text);
+    struct control_line control = lines_parse_control(line, prefix);
+    if (control.word == CONTROL_NONE) {
+        control.error = "a word must follow the prefix";
+    }
+    /* A position must not be saved with another shard's line as its text. An error, though, may
+     * well quote an event. */
+    struct span rest = span_of(line.data + prefix.len, line.len - prefix.len);
+    bool has_second_prefix = find_task(task->worker, prefix_find(rest)) != nullptr;
+    if (has_second_prefix && control.word != CONTROL_FAILED) {
+        control.error = "the line is mixed with another; lock the output while writing a line";
+    }
+    return control;
 }
 
 static bool handle_control(struct work_task *task, struct span line, enum line_part part)
 {
-    struct worker *worker = task->worker;
-    struct span prefix = span_from_cstr(task->prefix.text);
-    struct control_line control = lines_parse_control(line, prefix);
-    /* A position would otherwise be saved with another shard's line as its text. */
-    struct span rest = span_of(line.data + prefix.len, line.len - prefix.len);
-    if (control.word == CONTROL_NONE) {
-        control.error = "a word must follow the prefix";
-    } else if (find_task(worker, prefix_find(rest)) != nullptr) {
-        control.error = "the line is mixed with another; lock the output while writing a line";
-    }
-
+    struct control_line control = parse(task, line);
     bool is_well_formed = control.error == nullptr && part != LINE_UNTERMINATED;
-    if (task->kind != TASK_WORK) {
-        bool is_handled = is_well_formed && handle_load_word(task, control);
-        if (is_handled) {
-            worker_note_news(worker, WORKER_NEWS_URGENT);
-        } else {
-            control_log_ignored(task, line, "answer a prepare event with ready or failed");
+    if (is_well_formed && control_is_run_word(control.word)) {
+        if (apply_run_word(task, control)) {
+            return true;
         }
-        return is_handled;
     }
-    if (is_well_formed && handle_work_word(task, control)) {
-        worker_note_news(worker, WORKER_NEWS_URGENT);
-        return true;
+    if (task->kind != TASK_WORK) {
+        control_log_ignored(task, line, "answer a prepare event with ready or failed");
+        return false;
     }
 
     enum task_state old_state = task->state;
-    bool is_handled = control_apply(task, line, part, control);
-    task->run.has_spoken |= is_handled;
-    if (task->state != old_state) {
-        worker_note_news(worker, WORKER_NEWS_URGENT);
+    bool is_applied = control_apply(task, line, part, control);
+    if (is_applied) {
+        task->run.is_silent = false;
     }
-    return is_handled;
+    if (task->state != old_state) {
+        worker_note_news(task->worker, WORKER_NEWS_URGENT);
+    }
+    return is_applied;
 }
 
 bool shared_run_handle_line(struct worker *worker, struct span line, enum line_part part)
@@ -309,8 +306,10 @@ bool shared_run_handle_line(struct worker *worker, struct span line, enum line_p
     if (begins_with_prefix) {
         return log_late(line, prefix);
     }
-    if (task != nullptr) {
-        control_hint_at_prefix(worker, task->shard, prefix_advice(&task->prefix, line, true));
+    if (task != nullptr && prefix_is_misplaced(&task->prefix, line)) {
+        control_log_ignored(task, line,
+                            "a control line must begin a line; lock the output, and do not let "
+                            "child processes write to it");
     }
     return false;
 }

@@ -12,24 +12,17 @@
 
 #include <stdint.h>
 
+#include "server/ctl/work/flushes.h"
 #include "server/ctl/work/lines.h"
 
 struct worker;
 struct work_task;
 
-/* The "flush" lines that have no answer yet. All wait for the position of the last one. */
-struct flush {
-    uint64_t count;
-    uint64_t report; /* the work_task.reported that has the position */
-    int64_t offset;
-    const char *error; /* why the position is not stored, or null */
-};
-
 struct shared_run {
     uint64_t first_event_end; /* see input_put() */
     bool is_stop_sent;
-    bool has_spoken; /* the command has printed a control line for it */
-    struct flush flush;
+    bool is_silent; /* it has never reported, so only a stall_cause runs its stall check */
+    struct flushes flushes;
 };
 
 /* Whether a task that is due must wait for the process, or for room in its input. The loop ticks
@@ -43,11 +36,5 @@ bool shared_run_must_wait(const struct work_task *task, int64_t now_ms);
 
 /* Ends the run, and with it the effect of its prefix. */
 void shared_run_end(struct work_task *task);
-
-/* Whether the command waits until the next heartbeat has stored its position. */
-bool shared_run_awaits_commit(const struct work_task *task);
-
-/* The leader has rejected the position that the last heartbeat had. */
-void shared_run_note_rejection(struct work_task *task);
 
 #endif

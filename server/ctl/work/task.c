@@ -87,7 +87,11 @@ void task_fail_finish(struct work_task *task, struct span reason, int64_t now_ms
 
 bool task_is_stopped(const struct work_task *task, int64_t now_ms)
 {
-    return task->state == TASK_STOPPING || !lease_is_valid(&task->lease, now_ms);
+    /* A kill reaches a command under sudo as SIGTERM. */
+    const struct shared_process *process = &task->worker->process;
+    bool is_killed =
+        process->command != NULL && now_ms >= process->kill_at_ms && !process->has_lost_input;
+    return task->state == TASK_STOPPING || !lease_is_valid(&task->lease, now_ms) || is_killed;
 }
 
 /* ---- Runs ---- */
@@ -303,7 +307,7 @@ void task_stop(struct work_task *task, int64_t now_ms)
     if (task->state == TASK_RUNNING) {
         task->state = TASK_STOPPING;
         task->stop_kill_at_ms =
-            options_limit_handover(options) ? now_ms + options->stop_timeout_ms : INT64_MAX;
+            options_has_handover_limit(options) ? now_ms + options->stop_timeout_ms : INT64_MAX;
         update_run(task);
     }
 }

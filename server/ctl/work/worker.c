@@ -18,7 +18,7 @@ void worker_forward(struct worker *worker, int fd, const char *shard, struct spa
 void worker_renew(struct worker *worker, int64_t sent_ms, int64_t valid_ms)
 {
     const struct options *options = &worker->options;
-    int64_t grace_ms = options_limit_handover(options) ? options->stop_timeout_ms : INT64_MAX;
+    int64_t grace_ms = options_has_handover_limit(options) ? options->stop_timeout_ms : INT64_MAX;
     worker->lease = lease_of(sent_ms, valid_ms, grace_ms);
     if (worker->is_disconnected && lease_is_valid(&worker->lease, clock_boottime_ms())) {
         worker->is_disconnected = false;

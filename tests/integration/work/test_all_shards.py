@@ -125,6 +125,54 @@ class LongSession(AllShards):
         self.assertNotEqual(again["control"], stop["control"])
         self.assertEqual((self.events("stop", B), self.sent("failures", B)), ([], []))
 
+    def test_a_failure_may_quote_its_event(self):
+        self.start({A: 5})
+        start = self.event("start")
+        self.say(start, f"failed cannot handle {start}", "stopped")
+        self.assertIn("cannot handle", self.wait_sent("failures")["last_error"])
+
+    def test_a_finish_is_sent_after_its_confirmation(self):
+        self.start({A: 5})
+        self.say(self.event("start"), "cursor last", "finish")
+        stop = self.event("stop")
+        self.wait_heartbeats()
+        self.assertEqual(self.sent("finished"), [])
+        self.say(stop, "stopped")
+        self.assertEqual((self.wait_sent("finished"), self.coordinator.texts[A]), (5, "last"))
+
+    def test_a_child_cannot_finish_or_outlive_a_crashed_process(self):
+        script = """read -r event; control=${event#*'"control": "'}; control=${control%%'"'*}
+            (trap 'echo "$control finish"; echo "$control stopped"' TERM; echo $$ >"$T/pids"
+             while :; do sleep 0.1; done) &
+            echo $! >"$T/child"; wait"""
+        self.start({A: 5}, script=script)
+        child = self.worker.wait_trace("child")
+        os.kill(int(self.pids()[0]), signal.SIGKILL)
+        self.assertIn("signal=9", self.wait_sent("failures")["last_error"])
+        self.assertFalse(fixtures.alive(child))
+        self.assertEqual(self.sent("finished"), [])
+
+    def test_a_kill_does_not_end_a_stall(self):
+        node = self.coordinator
+        node.extra = {"stall_threshold_ms": 200}
+        self.start({A: 5, B: 6}, "--stop-timeout=100ms")
+        self.say(self.event("start"), "alive")
+        self.wait(lambda: any("location" not in s for s in self.sent("stalled")), "no stall")
+        node.assign({A: 5})
+        self.event("start", number=2)
+        self.wait_heartbeats()
+        self.assertIn(A, node.of("heartbeat")[-1].body["stalled"])
+
+    def test_flushes_that_overlap_keep_their_own_answers(self):
+        self.start({A: 5})
+        start = self.event("start")
+        self.say(start, "offset 7", "flush", "offset 6", "flush", "offset 8", "flush")
+        self.event("not_stored")
+        self.event("stored", number=2)
+        self.assertEqual([answer["offset"] for answer in self.events("stored")], [7, 8])
+        self.say(start, *(line for n in range(9, 49) for line in (f"offset {n}", "flush")))
+        self.assertEqual(self.event("stored", number=42)["offset"], 48)
+
     def test_each_flush_gets_one_answer(self):
         node = self.coordinator
         node.hold_s = 60
@@ -151,6 +199,13 @@ class LongSession(AllShards):
         self.say(self.event("stop"), "stopped")
         self.assertIn("lock the output", self.wait_sent("failures")["last_error"])
         self.assertEqual(self.coordinator.offsets, {})
+
+    def test_a_confirmation_behind_other_text_is_logged(self):
+        self.start({A: 5})
+        self.fifo.write(b"done")
+        self.say(self.event("start"), "stopped")
+        self.worker.wait_log("must begin a line")
+        self.assertNotIn("ended shard", self.worker.log())
 
     def test_the_stop_timeout_kills_the_process_but_blames_no_shard(self):
         self.start({A: 5, B: 6}, "--stop-timeout=300ms")
@@ -289,6 +344,18 @@ class LongSession(AllShards):
         self.assertEqual(self.events("start"), [])
         self.say(again, "stopped")
         self.assertEqual(self.event("start")["offset"], 0)
+
+    def test_a_shutdown_without_a_process_drops_its_copies(self):
+        self.coordinator.prepare = {A: {"offset": 4, "text": ""}}
+        fail_again = '[ ! -e "$T/pids" ] || exit 1; '
+        worker = self.start({}, "--warm-up", script=fail_again + PUPPET)
+        self.say(self.event("prepare"), "ready")
+        worker.wait_log("prepared")
+        os.kill(int(self.pids()[0]), signal.SIGKILL)
+        worker.wait_log("command_failed", count=2)
+        worker.signal(signal.SIGTERM)
+        self.assertEqual(worker.wait(), 0)
+        self.assertIn("discarded shard=jobs/a", worker.log())
 
     def test_a_signal_is_forwarded_once(self):
         script = """trap 'echo signal >>"$T/signals"' USR1; echo $$ >"$T/pids"
