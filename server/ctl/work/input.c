@@ -95,15 +95,15 @@ static void on_written(uv_write_t *request, int status)
     input->is_broken |= status < 0;
 }
 
-static void count_read_bytes(struct input *input)
+static uint64_t count_read_bytes(const struct input *input)
 {
     uv_os_fd_t fd;
     int in_pipe;
-    ensure(uv_fileno((uv_handle_t *)&input->pipe, &fd) == 0);
+    ensure(uv_fileno((const uv_handle_t *)&input->pipe, &fd) == 0);
     ensure(ioctl(fd, FIONREAD, &in_pipe) == 0);
     size_t unwritten =
-        input->queue.len + uv_stream_get_write_queue_size((uv_stream_t *)&input->pipe);
-    input->read_bytes = input->put_bytes - unwritten - (uint64_t)in_pipe;
+        input->queue.len + uv_stream_get_write_queue_size((const uv_stream_t *)&input->pipe);
+    return input->put_bytes - unwritten - (uint64_t)in_pipe;
 }
 
 void input_flush(struct input *input)
@@ -112,7 +112,7 @@ void input_flush(struct input *input)
         return;
     }
     if (input->read_bytes < input->put_bytes) {
-        count_read_bytes(input);
+        input->read_bytes = count_read_bytes(input);
     }
     if (input->writing.len > 0 || input->queue.len == 0) {
         return;
@@ -141,6 +141,12 @@ bool input_is_full(const struct input *input)
 bool input_is_broken(const struct input *input)
 {
     return input->is_broken;
+}
+
+bool input_is_neglected(const struct input *input)
+{
+    bool may_be_neglected = input->put_bytes > 0 && input->read_bytes == 0 && is_open(input);
+    return may_be_neglected && count_read_bytes(input) == 0;
 }
 
 uint64_t input_read_bytes(const struct input *input)

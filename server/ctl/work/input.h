@@ -30,6 +30,9 @@ bool input_is_full(const struct input *input);
 /* Whether a write has failed, since no process has the other end any more. */
 bool input_is_broken(const struct input *input);
 
+/* Whether the command has something to read, and has never read anything. */
+bool input_is_neglected(const struct input *input);
+
 /* How many bytes the command had read at the last input_flush(). */
 uint64_t input_read_bytes(const struct input *input);
 

@@ -232,6 +232,10 @@ static const char *complete_all_shards(struct options *options)
     if (options->prepare != NULL || options->discard != NULL) {
         return "--all-shards cannot be combined with --prepare or --discard; use --warm-up";
     }
+    if (options->restarts_stalled && !options->has_stop_timeout) {
+        return "with --all-shards, --restart-stalled requires --stop-timeout, since only a kill of "
+               "the process ends work that hangs";
+    }
     if (!options->has_stop_timeout) {
         options->stop_timeout_ms = ALL_SHARDS_SHUTDOWN_MS;
     }

@@ -38,29 +38,35 @@ struct deadline {
     const char *reason;
 };
 
-static bool has_run(const struct work_task *task)
+/* The unconfirmed work with the earliest deadline, or null. */
+static const struct work_task *earliest_run(const struct worker *worker)
 {
-    return task->kind == TASK_WORK && task->state != TASK_IDLE;
+    const struct work_task *earliest = nullptr;
+    int64_t earliest_ms = INT64_MAX;
+    for (const struct work_task *task = worker->tasks; task != nullptr; task = task->next) {
+        bool has_run = task->kind == TASK_WORK && task->state != TASK_IDLE;
+        if (has_run && task_kill_at_ms(task) < earliest_ms) {
+            earliest = task;
+            earliest_ms = task_kill_at_ms(task);
+        }
+    }
+    return earliest;
 }
 
 static struct deadline earliest_deadline(const struct worker *worker)
 {
     const struct shared_process *process = &worker->process;
-    struct deadline earliest = {
-        .at_ms = process->end_by_ms,
-        .reason = process->has_lost_input ? "it has closed its standard input"
-                                          : "the time for the shutdown is over",
-    };
-    for (const struct work_task *task = worker->tasks; task != nullptr; task = task->next) {
-        int64_t at_ms = has_run(task) ? task_kill_at_ms(task) : INT64_MAX;
-        if (at_ms < earliest.at_ms) {
-            earliest.at_ms = at_ms;
-            earliest.reason = at_ms == task->lease.kill_at_ms
-                                  ? "a shard's lease has ended before its work"
-                                  : "a shard's work has not stopped within --stop-timeout";
-        }
+    const struct work_task *task = earliest_run(worker);
+    int64_t at_ms = task != nullptr ? task_kill_at_ms(task) : INT64_MAX;
+    if (task == nullptr || process->end_by_ms <= at_ms) {
+        return (struct deadline){process->end_by_ms, process->has_lost_input
+                                                         ? "it has closed its standard input"
+                                                         : "the time for the shutdown is over"};
     }
-    return earliest;
+    if (at_ms == task->lease.kill_at_ms) {
+        return (struct deadline){at_ms, "a shard's lease has ended before its work"};
+    }
+    return (struct deadline){at_ms, "a shard's work has not stopped within --stop-timeout"};
 }
 
 /* Nothing gets SIGTERM. The process has had its stop events. A child that outlives it would seem to
@@ -97,12 +103,8 @@ static void check_deadline(struct worker *worker, int64_t now_ms)
         return;
     }
     process->is_killed = true;
-    const char *shard = "-";
-    for (const struct work_task *task = worker->tasks; task != nullptr; task = task->next) {
-        if (has_run(task) && task_kill_at_ms(task) <= process->kill_at_ms) {
-            shard = task->shard;
-        }
-    }
+    const struct work_task *task = earliest_run(worker);
+    const char *shard = task != nullptr ? task->shard : "-";
     log_event(LOG_LEVEL_WARN, "command_killed shard=%s reason=\"%s\"", shard, process->kill_reason);
 }
 
@@ -141,7 +143,7 @@ static void forget_loads(struct worker *worker)
     }
 }
 
-static void end_runs(struct worker *worker, bool is_failure, int64_t now_ms)
+static void end_runs(struct worker *worker, int status, bool is_failure, int64_t now_ms)
 {
     struct span error = span_from_cstr(worker->process.failures.error);
     for (struct work_task *task = worker->tasks; task != nullptr; task = task->next) {
@@ -150,7 +152,7 @@ static void end_runs(struct worker *worker, bool is_failure, int64_t now_ms)
         }
         task_stop(task, now_ms);
         if (task->state != TASK_IDLE) {
-            shared_run_end(task);
+            shared_run_end(task, status);
         }
     }
 }
@@ -174,7 +176,7 @@ static void on_end(void *ctx, struct shim_report report)
         log_event(LOG_LEVEL_INFO, "command_ended %s", status);
     }
     forget_loads(worker);
-    end_runs(worker, is_failure, now_ms);
+    end_runs(worker, report.status, is_failure, now_ms);
 
     process->command = nullptr;
     input_free(process->input);

@@ -16,6 +16,12 @@ static const struct stall_cause unconfirmed_stop = {
     .location = "the stop event, which the command has not confirmed",
     .advice = "the command must answer each stop event with the line 'CONTROL stopped'",
 };
+static const struct stall_cause unanswered_prepare = {
+    .location = "the prepare event, which the command has not answered",
+    .advice =
+        "with --warm-up, the command must answer each prepare event with 'CONTROL ready', "
+        "or after its stop event with 'CONTROL stopped'",
+};
 
 /* ---- Events ---- */
 
@@ -132,12 +138,12 @@ static void set_stall_cause(struct work_task *task, const struct stall_cause *ca
     task->stall_cause = cause;
 }
 
-void shared_run_end(struct work_task *task)
+void shared_run_end(struct work_task *task, int status)
 {
     json_object_del(task->worker->process.runs, task->prefix.text);
     flushes_close(&task->run.flushes);
     set_stall_cause(task, nullptr, clock_boottime_ms());
-    task_end_run(task, (struct shim_report){0});
+    task_end_run(task, (struct shim_report){.status = status});
 }
 
 static void send_stop(struct work_task *task)
@@ -155,14 +161,15 @@ static void update(struct work_task *task)
     bool is_stopping_load = is_load && task->state == TASK_STOPPING;
     if (is_stopping_load && clock_boottime_ms() >= task_kill_at_ms(task)) {
         send_stop(task);
-        shared_run_end(task);
+        shared_run_end(task, 0);
     }
 }
 
 static int64_t tick(struct work_task *task, int64_t now_ms)
 {
     if (task->kind == TASK_DISCARD) {
-        shared_run_end(task); /* the order of the events is all that the shard's next run needs */
+        shared_run_end(task,
+                       0); /* the order of the events is all that the shard's next run needs */
         return now_ms;
     }
     const struct stall_cause *old_cause = task->stall_cause;
@@ -172,7 +179,8 @@ static int64_t tick(struct work_task *task, int64_t now_ms)
         set_stall_cause(task, is_unread ? &unread_start : nullptr, now_ms);
     } else {
         send_stop(task);
-        set_stall_cause(task, &unconfirmed_stop, now_ms);
+        set_stall_cause(task, task->kind == TASK_WORK ? &unconfirmed_stop : &unanswered_prepare,
+                        now_ms);
     }
     answer_flushes(task, now_ms);
     update(task);
@@ -222,7 +230,7 @@ static void end_load(struct work_task *task, struct control_line control)
         task_fail(task, SPAN_EMPTY, clock_boottime_ms()); /* unless it was told to stop */
     }
     if (task->state != TASK_IDLE) {
-        shared_run_end(task);
+        shared_run_end(task, 0);
     }
 }
 
@@ -243,7 +251,7 @@ static bool apply_run_word(struct work_task *task, struct control_line control)
     if (!is_work) {
         end_load(task, control);
     } else if (control.word == CONTROL_STOPPED) {
-        shared_run_end(task);
+        shared_run_end(task, 0);
     } else if (control.word == CONTROL_FAILED) {
         store_failure(task, control.metadata.text);
     } else {

@@ -34,7 +34,8 @@ bool shared_run_must_wait(const struct work_task *task, int64_t now_ms);
                                           struct span line,
                                           enum line_part part);
 
-/* Ends the run, and with it the effect of its prefix. */
-void shared_run_end(struct work_task *task);
+/* Ends the run, and with it the effect of its prefix. [status] is that of the process if that
+ * has ended, and otherwise 0. */
+void shared_run_end(struct work_task *task, int status);
 
 #endif

@@ -36,6 +36,9 @@ const char *stats_unready_reason(const struct worker *worker)
         return "the worker is not ready, because its command has failed, and has not run for five "
                "seconds since; see its log";
     }
+    if (worker->process.input != NULL && input_is_neglected(worker->process.input)) {
+        return "the worker is not ready, because its command has yet to read its first event";
+    }
     return NULL;
 }
 

@@ -17,6 +17,7 @@ from tests.integration.work import fixtures
 SPEAK = 'echo $$ >>"$T/pids"; cat "$T/say" & echo $! >>"$T/children"; '
 LISTEN = 'cat >>"$T/events"; '
 PUPPET = SPEAK + LISTEN + 'echo closed >"$T/input"'
+SLOW_PUPPET = SPEAK + 'until [ -e "$T/read" ]; do sleep 0.1; done; ' + LISTEN
 A, B = "jobs/a", "jobs/b"
 
 
@@ -217,6 +218,7 @@ class LongSession(AllShards):
         self.assertFalse(fixtures.alive(first) or fixtures.alive(child))
         self.assertEqual(self.event("start", B, number=2)["offset"], 2)
         self.assertRegex(self.worker.log(), "command_killed shard=jobs/a .*--stop-timeout")
+        self.assertIn("stopped shard=jobs/a signal=9", self.worker.log())
         self.assertNotIn("fail", self.worker.log())
 
     def test_a_stop_that_hangs_is_a_stall(self):
@@ -234,8 +236,7 @@ class LongSession(AllShards):
         node = self.coordinator
         node.extra = {"stall_threshold_ms": 200}
         shards = {f"jobs/{number}": 5 for number in range(3000)}
-        gate = 'until [ -e "$T/read" ]; do sleep 0.1; done; '
-        self.start(shards, script=SPEAK + gate + LISTEN)
+        self.start(shards, script=SLOW_PUPPET)
         stalls = self.wait(
             lambda: [e.body["stalled"] for e in node.of("heartbeat") if "stalled" in e.body],
             "no stall",
@@ -303,7 +304,7 @@ class LongSession(AllShards):
         self.coordinator.assign({A: 5, B: 6})
         self.assertIn("closed its input", self.wait_sent("failures")["last_error"])
 
-    def test_a_spare_is_unready_while_its_process_fails(self):
+    def start_probed(self, assignment, script=PUPPET):
         with socket.create_server(("127.0.0.1", 0)) as unused:
             address = f"127.0.0.1:{unused.getsockname()[1]}"
 
@@ -314,7 +315,18 @@ class LongSession(AllShards):
             except urllib.error.HTTPError as error:
                 return error.read().decode()
 
-        worker = self.start({}, f"--metrics-address={address}")
+        return self.start(assignment, f"--metrics-address={address}", script=script), probe
+
+    def test_a_process_that_has_read_no_event_is_unready(self):
+        worker, probe = self.start_probed({A: 5}, script=SLOW_PUPPET)
+        worker.wait_log("started shard=jobs/a")
+        self.assertIn("has yet to read", probe())
+        (worker.traces / "read").touch()
+        self.event("start")
+        self.assertEqual(probe(), "ok\n")
+
+    def test_a_spare_is_unready_while_its_process_fails(self):
+        worker, probe = self.start_probed({})
         worker.wait_log("joined")
         self.assertEqual(probe(), "ok\n")
         os.kill(int(self.pids()[0]), signal.SIGKILL)
@@ -340,7 +352,9 @@ class LongSession(AllShards):
         node.prepare, node.extra = {}, {"stall_threshold_ms": 200}
         node.assign({A: 5})
         self.assertEqual(self.event("stop")["control"], again["control"])
-        self.assertEqual(self.wait_sent("stalled")["owner_epoch"], 5)
+        stall = self.wait_sent("stalled")
+        self.assertEqual(stall["owner_epoch"], 5)
+        self.assertIn("prepare", stall["location"])
         self.assertEqual(self.events("start"), [])
         self.say(again, "stopped")
         self.assertEqual(self.event("start")["offset"], 0)
@@ -376,10 +390,13 @@ class LongSession(AllShards):
         for options, error in (
             (["--all-shards", "--cron=@daily"], "cannot be combined with --cron"),
             (["--all-shards", "--prepare=true"], "use --warm-up"),
+            (["--all-shards", "--restart-stalled"], "requires --stop-timeout"),
             (["--warm-up"], "requires --all-shards"),
         ):
             command = [ROSTERCTL, "work", "--single=one", *options, "--", "true"]
-            result = subprocess.run(command, capture_output=True, text=True, check=False)
+            result = subprocess.run(
+                command, capture_output=True, text=True, check=False, timeout=60
+            )
             self.assertEqual(result.returncode, 2)
             self.assertIn(error, result.stderr)
 

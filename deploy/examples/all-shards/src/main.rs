@@ -15,6 +15,7 @@ use serde_json::Value;
 fn work(start: &Value, control: &str, stop: &Receiver<()>) -> Result<(), Box<dyn Error>> {
     let shard = start["shard"].as_str().ok_or("the event has no shard")?;
     let mut offset = start["offset"].as_u64().ok_or("the event has no offset")?;
+    println!("{control} alive"); // From now on, a minute of silence is a stall.
     loop {
         println!("{shard} is at {offset}");
         offset += 1;
