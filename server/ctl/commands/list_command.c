@@ -15,6 +15,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/text_file.h"
 #include "server/config/endpoint.h"
+#include "server/core/limits.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/ctl/cli/input.h"
 #include "server/ctl/cli/interrupt.h"
@@ -75,9 +76,9 @@ static json_t *parse_labels(struct span text)
     return labels;
 }
 
-/* Cuts the requirements off the end of [line]. Returns them as a new array, or NULL if it has none.
+/* Cuts the requirements off the end of [line]. Returns their labels, or a null span if it has none.
  * They need their keyword, or the invalid name "Acme Inc" would be a shard with a requirement. */
-static json_t *take_requirements(struct span *line)
+static struct span take_requirements(struct span *line)
 {
     static const char keyword[] = "requires=";
     constexpr size_t KEYWORD_BYTES = sizeof keyword - 1;
@@ -86,15 +87,16 @@ static json_t *take_requirements(struct span *line)
         if (isspace(word[-1]) && strncasecmp((const char *)word, keyword, KEYWORD_BYTES) == 0) {
             struct span labels = span_of(word + KEYWORD_BYTES, line->len - at - KEYWORD_BYTES);
             *line = endpoint_trim(span_of(line->data, at));
-            return parse_labels(labels);
+            return labels;
         }
     }
-    return NULL;
+    return SPAN_NULL;
 }
 
 static json_t *parse_line(struct span line, enum list_format format)
 {
-    json_t *labels = take_requirements(&line);
+    struct span required = take_requirements(&line);
+    json_t *labels = span_is_null(required) ? NULL : parse_labels(required);
     if (format == LIST_OF_STREAM_SHARDS) {
         json_t *shard = parse_stream_shard(line);
         if (labels != NULL) {
@@ -112,9 +114,8 @@ static json_t *parse_line(struct span line, enum list_format format)
  * name it would be skipped, and the shard would stop. */
 static bool has_misspelt_requirements(struct span line)
 {
-    json_t *labels = take_requirements(&line);
-    if (labels != NULL) {
-        json_decref(labels);
+    struct span required = take_requirements(&line);
+    if (!span_is_null(required)) {
         return false;
     }
     size_t end = 0;
@@ -128,25 +129,53 @@ static bool has_misspelt_requirements(struct span line)
     return (has_sign || has_flag) && shard_names_is_legal(span_of(line.data, end));
 }
 
-/* Returns NULL after printing an error. */
-static json_t *parse_lines(struct span text, enum list_format format)
+/* A parsed item takes many times the memory of its line. So a list with too many items is rejected
+ * here, with the leader's error. */
+static enum ctl_status check_lines(struct span text, enum list_format format)
 {
-    json_t *items = json_array();
+    bool is_stream = format == LIST_OF_STREAM_SHARDS;
+    int count = 0;
     while (text.len > 0) {
         struct span line = endpoint_trim(text_file_next_line(&text));
-        if (format != LIST_OF_STREAM_SHARDS && has_misspelt_requirements(line)) {
-            ctl_error(
-                "item %zu of the list is no name; for requirements, write NAME "
-                "requires=LABEL,LABEL. Nothing was changed",
-                json_array_size(items) + 1);
-            json_decref(items);
-            return NULL;
+        if (line.len == 0) {
+            continue;
         }
-        if (line.len > 0) {
-            json_array_append_new(items, parse_line(line, format));
+        count++;
+        if (!is_stream && has_misspelt_requirements(line)) {
+            ctl_error(
+                "item %d of the list is no name; for requirements, write NAME "
+                "requires=LABEL,LABEL. Nothing was changed",
+                count);
+            return CTL_USAGE;
         }
     }
-    return items;
+
+    int count_max = is_stream ? LIMIT_SYNC_STREAM_SHARDS : LIMIT_SYNC_NAMES;
+    if (count > count_max) {
+        ctl_errors_set_code("INVALID_REQUEST");
+        ctl_error(
+            "The list has %d %s, and the limit is %d. Nothing was changed. Divide the shards among "
+            "several topics.",
+            count, is_stream ? "stream shards" : "names", count_max);
+        return CTL_REJECTED;
+    }
+    return CTL_OK;
+}
+
+static enum ctl_status parse_lines(struct span text, enum list_format format, json_t **items)
+{
+    enum ctl_status status = check_lines(text, format);
+    if (status != CTL_OK) {
+        return status;
+    }
+    *items = json_array();
+    while (text.len > 0) {
+        struct span line = endpoint_trim(text_file_next_line(&text));
+        if (line.len > 0) {
+            json_array_append_new(*items, parse_line(line, format));
+        }
+    }
+    return CTL_OK;
 }
 
 /* ---- The command ---- */
@@ -197,12 +226,12 @@ static FILE *start_command(char **argv, pid_t *pid)
     return output;
 }
 
-json_t *list_command_run(char **argv, enum list_format format)
+enum ctl_status list_command_run(char **argv, enum list_format format, json_t **items)
 {
     pid_t pid;
     FILE *output = start_command(argv, &pid);
     if (output == NULL) {
-        return NULL;
+        return CTL_USAGE;
     }
     struct buf text = BUF_EMPTY;
     bool is_complete = input_read_stream(output, "the list", LIST_MIB, &text);
@@ -216,12 +245,12 @@ json_t *list_command_run(char **argv, enum list_format format)
     ensure(waitpid(pid, &status, 0) == pid);
     interrupt_set_child_group(0);
 
-    json_t *items = NULL;
+    enum ctl_status result = CTL_USAGE;
     if (is_complete && status != 0) {
         ctl_error("%s has failed, so its list is ignored", argv[0]);
     } else if (is_complete && input_check_text("the list", buf_span(&text))) {
-        items = parse_lines(buf_span(&text), format);
+        result = parse_lines(buf_span(&text), format, items);
     }
     buf_close(&text);
-    return items;
+    return result;
 }

@@ -4,14 +4,17 @@
 
 #include <jansson.h>
 
+#include "server/ctl/ctl.h"
+
 /* Each line has one shard, and empty lines are skipped. It may end with requires=LABEL,... */
 enum list_format {
     LIST_OF_NAMES,         /* NAME */
     LIST_OF_STREAM_SHARDS, /* NAME [PARENT [PARENT]], with spaces or tabs between the words */
 };
 
-/* Runs the command [argv], which ends with NULL. Returns a new array for the field "names" or
- * "stream_shards" of a sync, or NULL after printing an error. It does not check the names. */
-json_t *list_command_run(char **argv, enum list_format format);
+/* Runs the command [argv], which ends with NULL. With CTL_OK, [*items] is a new array for the field
+ * "names" or "stream_shards" of a sync. Otherwise an error was printed. It does not check the
+ * names. */
+enum ctl_status list_command_run(char **argv, enum list_format format, json_t **items);
 
 #endif

@@ -102,9 +102,10 @@ static enum ctl_status try_sync(const struct shard_sync *sync, json_t **response
     if (status != CTL_OK) {
         return status;
     }
-    json_t *items = list_command_run(sync->command, sync->format);
-    if (items == NULL) {
-        return CTL_USAGE;
+    json_t *items = NULL;
+    status = list_command_run(sync->command, sync->format, &items);
+    if (status != CTL_OK) {
+        return status;
     }
     status = review_requirements(sync, items);
     if (status != CTL_OK) {

@@ -60,12 +60,28 @@ class EndlessInput(Case):
             error = self.run_capped(["shard", verb, "named", "--", *endless])
             self.assertIn("limit of 32 MiB", error)
 
+    def test_a_list_with_too_many_items_is_not_parsed(self):
+        """The limits are LIMIT_SYNC_NAMES and LIMIT_SYNC_STREAM_SHARDS."""
+        file = self.cluster.directory / "list"
+        for verb, items, most in (
+            ("sync", "names", 100_000),
+            ("sync-stream", "stream shards", 20_000),
+        ):
+            args = ["shard", verb, "named", "cat", file]
+            file.write_text("a\n\n" * most)
+            self.run_capped(args, status=OK)
+            for count in most + 1, 8 << 20:
+                file.write_text("a\n" * count)
+                error = self.run_capped(args, status=REJECTED)
+                self.assertIn(f"The list has {count} {items}, and the limit is {most}.", error)
+            self.run_capped(["topic", "delete", "named", "--execute"], status=OK)
+
     @pytest.mark.skipif(not memory.IS_SANITIZED, reason="only the sanitizer limits one allocation")
     def test_a_part_of_a_list_is_not_sent(self):
-        """The text fits into 1 MiB, but an array with a pointer to each name does not."""
+        """The text fits into 1 MiB, but an array with a pointer to each label does not."""
         self.run_capped(["shard", "create", "named", "first", "last"], status=OK)
         names = self.cluster.directory / "names"
-        names.write_text("a\n" * 140_000 + "first\nlast\n")
+        names.write_text("a requires=" + "b," * 140_000 + "\nfirst\nlast\n")
         options = "ASAN_OPTIONS=max_allocation_size_mb=1:allocator_may_return_null=1"
         done = subprocess.run(
             ["env", options, *self.command("shard", "sync", "named", "cat", names)],
