@@ -36,6 +36,49 @@ static const char *advice_on(const yaml_parser_t *parser, struct span text)
     return is_at_tab ? "; indent with spaces, not with tabs" : "";
 }
 
+static bool is_scalar(const yaml_event_t *event, const char *text)
+{
+    if (event->type != YAML_SCALAR_EVENT) {
+        return false;
+    }
+    return strcmp((const char *)event->data.scalar.value, text) == 0;
+}
+
+/* Stops silently at invalid YAML, which parse() reports. */
+static void check_limit(struct document *doc, struct span text, struct document_limit limit)
+{
+    yaml_parser_t parser;
+    ensure(yaml_parser_initialize(&parser));
+    yaml_parser_set_input_string(&parser, text.data, text.len);
+    int depth = 0;
+    int items = 0;
+    bool follows_key = false;
+    bool is_limited = false; /* the sequence or mapping that began last at limit.depth */
+    bool has_ended = false;
+    yaml_event_t event;
+    while (!has_ended && yaml_parser_parse(&parser, &event)) {
+        if (event.type == YAML_SEQUENCE_END_EVENT || event.type == YAML_MAPPING_END_EVENT) {
+            depth--;
+        } else if (depth == limit.depth) {
+            is_limited = follows_key && event.type == YAML_SEQUENCE_START_EVENT;
+            items = 0;
+        } else if (depth == limit.depth + 1 && is_limited) {
+            items++;
+        }
+        if (event.type == YAML_SEQUENCE_START_EVENT || event.type == YAML_MAPPING_START_EVENT) {
+            depth++;
+        }
+
+        if (items > limit.items_max) {
+            document_fail(doc, &(yaml_node_t){.start_mark = event.start_mark}, "%s", limit.error);
+        }
+        follows_key = is_scalar(&event, limit.key);
+        has_ended = doc->has_failed || event.type == YAML_STREAM_END_EVENT;
+        yaml_event_delete(&event);
+    }
+    yaml_parser_delete(&parser);
+}
+
 static void parse(struct document *doc, struct span text)
 {
     yaml_parser_t parser;
@@ -62,11 +105,14 @@ static void parse(struct document *doc, struct span text)
     yaml_parser_delete(&parser);
 }
 
-yaml_node_t *document_open(struct document *doc, const char *path)
+yaml_node_t *document_open(struct document *doc, const char *path, struct document_limit limit)
 {
     struct buf text = BUF_EMPTY;
     *doc = (struct document){.path = path};
     doc->has_failed = !input_read(path, &text);
+    if (!doc->has_failed) {
+        check_limit(doc, buf_span(&text), limit);
+    }
     if (!doc->has_failed) {
         parse(doc, buf_span(&text));
     }

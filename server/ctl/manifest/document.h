@@ -11,8 +11,17 @@ struct document {
     bool has_failed;
 };
 
-/* Returns the root, or NULL after an error. Close it in either case. The path - is stdin. */
-yaml_node_t *document_open(struct document *doc, const char *path);
+/* A limit on the sequences that are the value of [key], inside [depth] mappings or sequences. */
+struct document_limit {
+    const char *key;
+    int depth;
+    int items_max;
+    const char *error;
+};
+
+/* Returns the root, or NULL after an error. Close it in either case. The path - is stdin. A loaded
+ * item takes many times the memory of its text, so [limit] is checked first. */
+yaml_node_t *document_open(struct document *doc, const char *path, struct document_limit limit);
 void document_close(struct document *doc);
 
 void document_fail(struct document *doc, const yaml_node_t *node, const char *format, ...)

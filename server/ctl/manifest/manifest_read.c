@@ -13,6 +13,8 @@
 
 #include <strings.h>
 
+#define TOO_MANY_SHARDS "a topic has at most %d shards"
+
 static void check(struct document *doc, const yaml_node_t *node, const char *error)
 {
     if (error != NULL) {
@@ -34,8 +36,8 @@ static json_t *read_shards(struct document *doc,
                           LIMIT_SHARD_NAME_BYTES);
         } else if (json_object_get(shards, name) != NULL) {
             document_fail(doc, item, "duplicate shard '%s'", name);
-        } else if (i == LIMIT_PARTITIONS) {
-            document_fail(doc, item, "a topic has at most %d shards", LIMIT_PARTITIONS);
+        } else if (i == LIMIT_PARTITIONS) { /* an alias gets past the document's limit */
+            document_fail(doc, item, TOO_MANY_SHARDS, LIMIT_PARTITIONS);
         }
         json_object_set_new(shards, name, json_integer(NAMED_SHARDS_NO_WEIGHT));
     }
@@ -332,8 +334,12 @@ bool manifest_read(struct manifest *manifest, const char *path)
                            const yaml_node_t *,
                            const yaml_node_t *);
     } mappings[] = {{"topics", read_topic}, {"groups", read_group}, {"acls", read_user}};
+    char error[64];
+    snprintf(error, sizeof error, TOO_MANY_SHARDS, LIMIT_PARTITIONS);
+    struct document_limit limit = {
+        .key = "shards", .depth = 3, .items_max = LIMIT_PARTITIONS, .error = error};
     struct document doc;
-    const yaml_node_t *root = document_open(&doc, path);
+    const yaml_node_t *root = document_open(&doc, path, limit);
     document_mapping(&doc, root, " topics groups acls quotas");
     for (size_t k = 0; k < sizeof mappings / sizeof mappings[0]; k++) {
         const yaml_node_t *node = section(&doc, root, mappings[k].key);

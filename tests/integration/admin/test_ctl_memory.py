@@ -49,9 +49,20 @@ class EndlessInput(Case):
     @pytest.mark.skipif(memory.IS_SANITIZED, reason="the sanitizer ends the program itself")
     def test_a_file_that_does_not_fit_into_memory(self):
         large = self.cluster.directory / "large"
-        large.write_text("topics: {x: {shards: [" + "a," * (30 << 20))
+        large.write_text("quotas: [" + "a," * (5 << 20))
         error = self.run_capped(["apply", "-f", large], status=-signal.SIGABRT)
         self.assertIn("out of memory", error)
+
+    def test_a_manifest_is_not_loaded_beyond_the_limit_of_shards(self):
+        """LIMIT_PARTITIONS counts for each topic."""
+        file = self.cluster.directory / "manifest"
+        most = "".join(f"    - s{i}\n" for i in range(100_000))
+        file.write_text(f"topics:\n  x:\n    shards:\n{most}  y:\n    shards: [a]\n")
+        self.run_capped(["apply", "--dry-run", "-f", file], status=OK)
+        for excess in 1, 4 << 20:
+            file.write_text(f"topics:\n  x:\n    shards:\n{most}" + "    - a\n" * excess)
+            error = self.run_capped(["apply", "-f", file])
+            self.assertIn(":100004: a topic has at most 100000 shards", error)
 
     def test_a_list_of_shards(self):
         """This command would outlive its output."""
