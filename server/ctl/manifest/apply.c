@@ -4,6 +4,7 @@
 #include "rpc/base/buf.h"
 #include "rpc/base/memory.h"
 #include "server/ctl/cli/interrupt.h"
+#include "server/ctl/cli/json_items.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/parallel.h"
 #include "server/ctl/commands/group_members.h"
@@ -16,8 +17,9 @@
 struct run {
     struct ctl *ctl;
     struct manifest file, cluster;
-    json_t *changes;
-    enum ctl_status status; /* after a failure, nothing is sent or reported */
+    size_t changes_count;
+    struct json_items changes; /* only for JSON, which is printed at the end */
+    enum ctl_status status;    /* after a failure, nothing is sent or reported */
 
     /* The requests of one section are queued, and then sent together. */
     struct buf requests; /* of struct parallel_request */
@@ -87,8 +89,12 @@ static json_t *change_new(struct entry entry, const char *field, json_t *from, j
 
 static void report_change(struct run *run, json_t *change)
 {
-    json_array_append(run->changes, change);
-    if (!run->ctl->is_json) {
+    run->changes_count++;
+    if (run->ctl->is_json) {
+        json_t *changes = json_pack("[O]", change);
+        json_items_extend(&run->changes, changes);
+        json_decref(changes);
+    } else {
         print_change(change);
     }
 }
@@ -608,14 +614,13 @@ static void apply_all(struct run *run)
 
 static void print_result(const struct run *run)
 {
-    size_t count = json_array_size(run->changes);
+    size_t count = run->changes_count;
     /* After a failure a script still needs the changes that were made. As text they have been
      * printed one by one. */
     bool has_result = run->status == CTL_OK || count > 0;
     if (run->ctl->is_json && has_result) {
-        json_t *result =
-            json_pack("{sb sO}", "executed", !run->ctl->apply.is_dry_run, "changes", run->changes);
-        ctl_print_json(result);
+        json_t *result = json_pack("{sb s[]}", "executed", !run->ctl->apply.is_dry_run, "changes");
+        json_items_print_object(result, &run->changes, 1);
         json_decref(result);
     } else if (run->status == CTL_OK && count == 0) {
         terminal_print("no changes\n");
@@ -633,7 +638,7 @@ enum ctl_status apply_run(struct ctl *ctl, int argc, char **argv)
         ctl_error("specify the manifest with -f FILE, or -f - for standard input");
         return CTL_USAGE;
     }
-    struct run run = {.ctl = ctl, .changes = json_array()};
+    struct run run = {.ctl = ctl, .changes = {.key = "changes"}};
     manifest_init(&run.file);
     manifest_init(&run.cluster);
     if (manifest_read(&run.file, ctl->apply.file)) {
@@ -649,7 +654,7 @@ enum ctl_status apply_run(struct ctl *ctl, int argc, char **argv)
         interrupt_print_advice();
         run.status = CTL_UNKNOWN;
     }
-    json_decref(run.changes);
+    buf_close(&run.changes.text);
     manifest_close(&run.file);
     manifest_close(&run.cluster);
     return run.status;

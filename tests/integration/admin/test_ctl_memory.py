@@ -125,16 +125,16 @@ class LargeGroup(Case):
     def describe(self, group, form):
         return self.measure("group", "describe", group, "-o", form)
 
-    def measure(self, *args):
+    def measure(self, *args, lines=1):
         """Returns the output and the peak of memory. The output exceeds the buffer of a pipe, so
-        the command is still running after its first line."""
+        the command is still running after its first [lines]."""
         with subprocess.Popen(
             self.command("--timeout", "150s", *args),
             stdout=subprocess.PIPE,
             text=True,
             env=os.environ | memory.reusing_environment(),
         ) as process:
-            first = process.stdout.readline()
+            first = "".join(process.stdout.readline() for _ in range(lines))
             peak = memory.peak_bytes(process.pid)
             output = first + process.stdout.read()
         self.assertEqual(process.returncode, OK)
@@ -162,6 +162,20 @@ class LargeGroup(Case):
         self.assertTrue(outputs["json"] == json.dumps(shown, indent=2) + "\n", "another layout")
         for key in "offsets", "ownerships":
             self.assertEqual([item["partition"] for item in shown[key]], partitions)
+
+    def test_apply_keeps_no_changes_as_parsed_json(self):
+        self.begin()
+        file = self.cluster.directory / "manifest"
+        for form in "table", "json":
+            peaks = []
+            for count in 10_000, 50_000:
+                names = ", ".join(f"shard-{i}" for i in range(count))
+                file.write_text(f"topics: {{x: {{shards: [{names}]}}}}")
+                args = "apply", "--dry-run", "-f", file, "-o", form
+                output, peak = self.measure(*args, lines=count - 5000)  # text comes line by line
+                self.assertEqual(output.count("shard-"), count)
+                peaks.append(peak)
+            self.assertLess((peaks[1] - peaks[0]) / 40_000, 900, form)
 
     def test_lists_are_not_kept_as_parsed_json(self):
         """That takes two kilobytes for each shard. The longer names fill the pipe's buffer."""
