@@ -294,32 +294,18 @@ static void print_threshold(struct ctl *ctl, const char *name)
     free(path);
 }
 
-/* [name] NULL: all groups. [*groups] is an array, or NULL after an error. */
-static enum ctl_status fetch_groups(struct ctl *ctl, const char *name, json_t **groups)
-{
-    json_t *response;
-    enum ctl_status status;
-    if (name == NULL) {
-        status = client_pages(ctl->client, "/v1/groups", "groups", &response);
-        *groups = json_incref(json_object_get(response, "groups"));
-    } else {
-        char *path = client_path("/v1/groups/", name, "/health");
-        status = client_request(ctl->client, "GET", path, NULL, &response);
-        *groups = json_pack("[O]", response);
-        free(path);
-    }
-    json_decref(response);
-    return status;
-}
+struct group_counts {
+    int healthy, unhealthy, unknown;
+};
 
 struct diagnosis {
     enum scope scope;
-    const char *name;                /* of the one group to check; NULL: all */
-    json_t *view;                    /* from cluster_diagnose() */
-    json_t *findings;                /* part of the view; those of the groups are added */
-    json_t *groups;                  /* NULL: they were not checked */
-    const char *cluster_verdict;     /* without the groups */
-    int healthy, unhealthy, unknown; /* numbers of groups */
+    const char *name;            /* of the one group to check; NULL: all */
+    json_t *view;                /* from cluster_diagnose() */
+    json_t *findings;            /* part of the view; those of the groups are added */
+    json_t *groups;              /* those with something to show; NULL: they were not checked */
+    struct group_counts counts;  /* of all groups */
+    const char *cluster_verdict; /* without the groups */
 };
 
 /* NULL unless one group was checked. */
@@ -328,15 +314,58 @@ static json_t *stopped_of(const struct diagnosis *diagnosis)
     return json_object_get(json_array_get(diagnosis->groups, 0), "not_running");
 }
 
-/* Gets the groups, including those that do not exist because all their members are rejected. */
-static enum ctl_status check_groups(struct ctl *ctl, struct diagnosis *diagnosis)
+static void count_groups(struct group_counts *counts, const json_t *groups)
 {
-    json_t *rejected = json_object_get(diagnosis->view, "rejected_groups");
-    if (diagnosis->name == NULL) {
-        enum ctl_status status = fetch_groups(ctl, NULL, &diagnosis->groups);
-        json_array_extend(diagnosis->groups, rejected);
+    counts->healthy += count(groups, "health", "healthy");
+    counts->unhealthy += count(groups, "health", "unhealthy");
+    counts->unknown += count(groups, "health", "unknown");
+}
+
+/* A parsed group takes kilobytes, so only what the report on all groups shows is kept. */
+static void take_groups(struct diagnosis *diagnosis, const json_t *groups)
+{
+    count_groups(&diagnosis->counts, groups);
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        const json_t *group = json_array_get(groups, i);
+        json_t *findings = json_object_get(group, "findings");
+        json_t *disabled = json_object_get(group, "disabled_findings");
+        bool has_problem = json_array_size(findings) > (size_t)count(findings, "severity", "info");
+        if (has_problem || json_array_size(disabled) > 0) {
+            json_t *kept = json_pack("{sO* sO* sO*}", "group", json_object_get(group, "group"),
+                                     "findings", findings, "disabled_findings", disabled);
+            json_array_append_new(diagnosis->groups, kept);
+        }
+    }
+}
+
+static void take_page(void *diagnosis, json_t *page)
+{
+    take_groups(diagnosis, json_object_get(page, "groups"));
+}
+
+/* In these two, [rejected] are the groups that do not exist because all their members are
+ * rejected. */
+static enum ctl_status check_all_groups(struct ctl *ctl,
+                                        struct diagnosis *diagnosis,
+                                        const json_t *rejected)
+{
+    diagnosis->groups = json_array();
+    enum ctl_status status = client_visit_pages(ctl->client, "/v1/groups",
+                                                (struct client_visitor){take_page, diagnosis});
+    if (status != CTL_OK) {
+        json_decref(diagnosis->groups);
+        diagnosis->groups = NULL;
+        diagnosis->counts = (struct group_counts){0};
         return status;
     }
+    take_groups(diagnosis, rejected);
+    return CTL_OK;
+}
+
+static enum ctl_status check_one_group(struct ctl *ctl,
+                                       struct diagnosis *diagnosis,
+                                       const json_t *rejected)
+{
     for (size_t i = 0; i < json_array_size(rejected); i++) {
         json_t *group = json_array_get(rejected, i);
         if (ctl_text_is(group, "group", diagnosis->name)) {
@@ -344,7 +373,21 @@ static enum ctl_status check_groups(struct ctl *ctl, struct diagnosis *diagnosis
             return CTL_OK;
         }
     }
-    return fetch_groups(ctl, diagnosis->name, &diagnosis->groups);
+    json_t *response;
+    char *path = client_path("/v1/groups/", diagnosis->name, "/health");
+    enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &response);
+    diagnosis->groups = json_pack("[o]", response);
+    free(path);
+    return status;
+}
+
+static enum ctl_status check_groups(struct ctl *ctl, struct diagnosis *diagnosis)
+{
+    const json_t *rejected = json_object_get(diagnosis->view, "rejected_groups");
+    if (diagnosis->name == NULL) {
+        return check_all_groups(ctl, diagnosis, rejected);
+    }
+    return check_one_group(ctl, diagnosis, rejected);
 }
 
 /* Puts the most urgent first: the cluster, the groups that have an error, the other groups, what
@@ -362,26 +405,23 @@ static void merge_findings(const struct ctl *ctl, struct diagnosis *diagnosis)
     }
 }
 
-static void count_groups(struct diagnosis *diagnosis)
+static void count_one_group(struct diagnosis *diagnosis)
 {
-    diagnosis->healthy = count(diagnosis->groups, "health", "healthy");
-    diagnosis->unhealthy = count(diagnosis->groups, "health", "unhealthy");
-    diagnosis->unknown = count(diagnosis->groups, "health", "unknown");
-    if (diagnosis->name != NULL) {
-        const json_t *group = json_array_get(diagnosis->groups, 0);
-        if (group_members_warn_of_kafka(group, diagnosis->name, "Roster cannot check it")) {
-            diagnosis->unknown = 1;
-        }
+    count_groups(&diagnosis->counts, diagnosis->groups);
+    const json_t *group = json_array_get(diagnosis->groups, 0);
+    if (group_members_warn_of_kafka(group, diagnosis->name, "Roster cannot check it")) {
+        diagnosis->counts.unknown = 1;
     }
 }
 
 static void print_summary(struct ctl *ctl, const struct diagnosis *diagnosis, const char *verdict)
 {
     const char *cluster = diagnosis->cluster_verdict;
+    const struct group_counts *counts = &diagnosis->counts;
     json_t *disabled = list_disabled(ctl, diagnosis->groups);
     if (ctl->is_json) {
-        json_t *totals = json_pack("{si si si}", "healthy", diagnosis->healthy, "unhealthy",
-                                   diagnosis->unhealthy, "unknown", diagnosis->unknown);
+        json_t *totals = json_pack("{si si si}", "healthy", counts->healthy, "unhealthy",
+                                   counts->unhealthy, "unknown", counts->unknown);
         json_t *report =
             json_pack("{ss sO? so sO}", "health", verdict, "findings", diagnosis->findings,
                       "group_counts", totals, "disabled_findings", disabled);
@@ -401,8 +441,8 @@ static void print_summary(struct ctl *ctl, const struct diagnosis *diagnosis, co
     } else {
         bool is_restricted = json_is_null(json_object_get(diagnosis->view, "totals"));
         terminal_print("Cluster: %s. Groups%s: %d healthy, %d unhealthy, %d unknown.\n", cluster,
-                       is_restricted ? " that you may describe" : "", diagnosis->healthy,
-                       diagnosis->unhealthy, diagnosis->unknown);
+                       is_restricted ? " that you may describe" : "", counts->healthy,
+                       counts->unhealthy, counts->unknown);
     }
     json_decref(disabled);
 }
@@ -442,8 +482,10 @@ static enum ctl_status diagnose(struct ctl *ctl, enum scope scope, const char *n
         doctor_events_print(diagnosis.view);
     }
 
-    count_groups(&diagnosis);
-    bool are_groups_checked = status == CTL_OK && diagnosis.unknown == 0;
+    if (name != NULL) {
+        count_one_group(&diagnosis);
+    }
+    bool are_groups_checked = status == CTL_OK && diagnosis.counts.unknown == 0;
     const char *verdict = verdict_of(diagnosis.findings, is_cluster_checked && are_groups_checked);
     print_summary(ctl, &diagnosis, verdict);
     json_decref(diagnosis.groups);

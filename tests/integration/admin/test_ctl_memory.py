@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+from tests.benchmarks import large_state
 from tests.harness import http_api, memory, timing, worker_api
 from tests.harness.programs import OK, REJECTED, ROSTERCTL, USAGE
 
@@ -140,6 +141,25 @@ class LargeGroup(Case):
         self.assertEqual(process.returncode, OK)
         return output, peak
 
+    def measure_groups(self, *args):
+        """Returns the output with 11,000 groups of the topic "used", and the bytes for each."""
+        self.cluster.create_topic("used", 1)
+        peaks = []
+        for count in 1000, 10_000:
+            self.add_groups("used", [f"{count}-{i}" for i in range(count)])
+            self.wait(self.is_healthy, 30, "the groups do not become healthy")
+            output, peak = self.measure(*args)
+            peaks.append(peak)
+        return output, (peaks[1] - peaks[0]) / 10_000
+
+    def add_groups(self, topic, names):
+        state = large_state.LargeState(self.cluster, 1)
+        state.topics = [topic]
+        state.add_groups(names)
+
+    def is_healthy(self):
+        return subprocess.call(self.command("doctor"), stdout=subprocess.DEVNULL) == OK
+
     def test_a_shard_costs_less_than_a_kilobyte_and_a_half(self):
         sizes = {"small": 2000, "large": 10_000}
         self.begin()
@@ -162,6 +182,20 @@ class LargeGroup(Case):
         self.assertTrue(outputs["json"] == json.dumps(shown, indent=2) + "\n", "another layout")
         for key in "offsets", "ownerships":
             self.assertEqual([item["partition"] for item in shown[key]], partitions)
+
+    def test_healthy_groups_are_only_counted(self):
+        """The groups with disabled findings let the report fill the pipe's buffer."""
+        self.begin()
+        names = [f"g{i:0200}" for i in range(500)]
+        self.add_groups("jobs", names)
+        file = self.cluster.directory / "manifest"
+        entries = (f"  {name}: {{disabled_findings: [stalled]}}\n" for name in names)
+        file.write_text("groups:\n" + "".join(entries))
+        self.measure("apply", "-f", file)
+        output, group_bytes = self.measure_groups("doctor", "-o", "json")
+        self.assertEqual(json.loads(output)["group_counts"]["healthy"], 500 + 11_000)
+        self.assertEqual(len(json.loads(output)["disabled_findings"]), 500)
+        self.assertLess(group_bytes, 500)
 
     def test_apply_keeps_no_changes_as_parsed_json(self):
         self.begin()
