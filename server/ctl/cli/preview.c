@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "rpc/base/shell.h"
+#include "server/ctl/cli/json_items.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/client.h"
 
@@ -36,10 +37,47 @@ static bool has_group(struct ctl *ctl, const char *name)
     return exists;
 }
 
-static enum ctl_status fetch_groups(struct ctl *ctl, const char *topic, json_t **response)
+/* The groups that use a topic. There may be too many to keep them parsed. */
+struct topic_groups {
+    bool is_json;
+    size_t count;
+    json_t *first;         /* those that the text names */
+    struct json_items all; /* only for JSON */
+};
+
+static struct topic_groups topic_groups_of(const struct ctl *ctl)
+{
+    return (struct topic_groups){
+        .is_json = ctl->is_json, .first = json_array(), .all = {.key = "groups"}};
+}
+
+static void topic_groups_close(struct topic_groups *groups)
+{
+    json_decref(groups->first);
+    buf_close(&groups->all.text);
+}
+
+static void take_groups(void *ctx, json_t *page)
+{
+    struct topic_groups *groups = ctx;
+    json_t *items = json_object_get(page, "groups");
+    groups->count += json_array_size(items);
+    if (groups->is_json) {
+        json_items_extend(&groups->all, items);
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        if (json_array_size(groups->first) < NAMED_GROUPS) {
+            json_array_append(groups->first, json_array_get(items, i));
+        }
+    }
+}
+
+static enum ctl_status fetch_groups(struct ctl *ctl, const char *topic, struct topic_groups *groups)
 {
     char *path = client_path("/v1/groups?topic=", topic, "");
-    enum ctl_status status = client_pages(ctl->client, path, "groups", response);
+    enum ctl_status status =
+        client_visit_pages(ctl->client, path, (struct client_visitor){take_groups, groups});
     free(path);
     return status;
 }
@@ -50,18 +88,18 @@ void preview_warn(void)
     ctl_error("Nothing was changed. Add --execute to delete.");
 }
 
-static void print_groups(const json_t *groups, const char *topic)
+static void print_groups(const struct topic_groups *groups, const char *topic)
 {
-    for (size_t i = 0; i < json_array_size(groups) && i < NAMED_GROUPS; i++) {
-        const json_t *group = json_array_get(groups, i);
+    for (size_t i = 0; i < json_array_size(groups->first); i++) {
+        const json_t *group = json_array_get(groups->first, i);
         char *name = json_dumps(json_object_get(group, "group"), JSON_ENCODE_ANY);
         terminal_print("group %s uses this topic (members: %s)\n", name,
                        ctl_text(group, "member_count"));
         free(name);
     }
-    if (json_array_size(groups) > NAMED_GROUPS) {
-        terminal_print("For all %zu groups, see rosterctl group list --topic %s\n",
-                       json_array_size(groups), shell_value(span_from_cstr(topic)).text);
+    if (groups->count > NAMED_GROUPS) {
+        terminal_print("For all %zu groups, see rosterctl group list --topic %s\n", groups->count,
+                       shell_value(span_from_cstr(topic)).text);
     }
 }
 
@@ -80,27 +118,28 @@ enum ctl_status preview_deletion(struct ctl *ctl,
     if (needs_check) {
         status = check_deletable(ctl, kind, name);
     }
-    json_t *response = NULL;
-    if (status == CTL_OK && strcmp(kind, "topic") == 0) {
-        status = fetch_groups(ctl, name, &response);
-    }
-    if (status != CTL_OK) {
-        return status;
+    bool is_topic = strcmp(kind, "topic") == 0;
+    struct topic_groups groups = topic_groups_of(ctl);
+    if (status == CTL_OK && is_topic) {
+        status = fetch_groups(ctl, name, &groups);
     }
 
-    json_t *groups = json_object_get(response, "groups");
-    if (ctl->is_json) {
-        json_t *json =
-            json_pack("{sb so? sO*}", "executed", false, kind, json_string(name), "groups", groups);
-        ctl_print_json(json);
+    if (status == CTL_OK && ctl->is_json) {
+        json_t *json = json_pack("{sb so?}", "executed", false, kind, json_string(name));
+        if (is_topic) {
+            json_object_set_new(json, "groups", json_array());
+        }
+        json_items_print_object(json, &groups.all, 1);
         json_decref(json);
-    } else {
+    } else if (status == CTL_OK) {
         terminal_print("%s %s: this would delete %s\n", kind, name, loss);
-        print_groups(groups, name);
+        print_groups(&groups, name);
     }
-    preview_warn();
-    json_decref(response);
-    return CTL_OK;
+    if (status == CTL_OK) {
+        preview_warn();
+    }
+    topic_groups_close(&groups);
+    return status;
 }
 
 /* Adds the shards that are not being deleted yet, by name. A value is true if a stream lists it. */
@@ -135,7 +174,7 @@ static enum ctl_status check_not_listed(const json_t *shards, int count, char **
 enum ctl_status preview_shard_deletion(struct ctl *ctl, const char *topic, int count, char **names)
 {
     json_t *shards = json_object();
-    json_t *groups = NULL;
+    struct topic_groups groups = topic_groups_of(ctl);
     char *path = client_path("/v1/topics/", topic, "/shards");
     enum ctl_status status =
         client_visit_pages(ctl->client, path, (struct client_visitor){index_shards, shards});
@@ -147,8 +186,8 @@ enum ctl_status preview_shard_deletion(struct ctl *ctl, const char *topic, int c
         status = fetch_groups(ctl, topic, &groups);
     }
     if (status == CTL_OK) {
-        json_t *json = json_pack("{sb ss s[] s[] sO*}", "executed", false, "topic", topic, "shards",
-                                 "unknown", "groups", json_object_get(groups, "groups"));
+        json_t *json = json_pack("{sb ss s[] s[] s[]}", "executed", false, "topic", topic, "shards",
+                                 "unknown", "groups");
         for (int i = 0; i < count; i++) {
             bool exists = json_object_get(shards, names[i]) != NULL;
             json_array_append_new(json_object_get(json, exists ? "shards" : "unknown"),
@@ -160,14 +199,14 @@ enum ctl_status preview_shard_deletion(struct ctl *ctl, const char *topic, int c
             }
         }
         if (ctl->is_json) {
-            ctl_print_json(json);
+            json_items_print_object(json, &groups.all, 1);
         } else {
-            print_groups(json_object_get(groups, "groups"), topic);
+            print_groups(&groups, topic);
         }
         preview_warn();
         json_decref(json);
     }
     json_decref(shards);
-    json_decref(groups);
+    topic_groups_close(&groups);
     return status;
 }

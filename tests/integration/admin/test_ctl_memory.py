@@ -197,6 +197,12 @@ class LargeGroup(Case):
         self.assertEqual(len(json.loads(output)["disabled_findings"]), 500)
         self.assertLess(group_bytes, 500)
 
+    def test_a_preview_keeps_no_groups_as_parsed_json(self):
+        self.begin()
+        output, group_bytes = self.measure_groups("topic", "delete", "used", "-o", "json")
+        self.assertEqual(len(json.loads(output)["groups"]), 11_000)
+        self.assertLess(group_bytes, 1800)
+
     def test_apply_keeps_no_changes_as_parsed_json(self):
         self.begin()
         file = self.cluster.directory / "manifest"
