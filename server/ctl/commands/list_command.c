@@ -129,8 +129,9 @@ static bool has_misspelt_requirements(struct span line)
     return (has_sign || has_flag) && shard_names_is_legal(span_of(line.data, end));
 }
 
-/* A parsed item takes many times the memory of its line. So a list with too many items is rejected
- * here, with the leader's error. */
+/* A parsed item takes many times the memory of its line. So a list far above the limit is rejected
+ * here, with the leader's error. One that has just outgrown it must reach the leader, so that the
+ * doctor reports it. */
 static enum ctl_status check_lines(struct span text, enum list_format format)
 {
     bool is_stream = format == LIST_OF_STREAM_SHARDS;
@@ -151,7 +152,7 @@ static enum ctl_status check_lines(struct span text, enum list_format format)
     }
 
     int count_max = is_stream ? LIMIT_SYNC_STREAM_SHARDS : LIMIT_SYNC_NAMES;
-    if (count > count_max) {
+    if (count > 2 * count_max) {
         ctl_errors_set_code("INVALID_REQUEST");
         ctl_error(
             "The list has %d %s, and the limit is %d. Nothing was changed. Divide the shards among "
