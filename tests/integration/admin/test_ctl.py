@@ -403,7 +403,7 @@ class Ctl(http_api.AdminTest):
         with groups.Coordinator(self.cluster) as operator:
             operator.request(lambda client: client.leave("team", [("", "i")]))
         row = rows(self.ctl("group", "describe", "team").stdout)[1]
-        self.assertEqual((row[1], row[4], row[-1]), ("0", "w@127.0.0.1", "leaving"))
+        self.assertEqual((row[1], row[4], row[-1]), ("0", "i", "leaving"))
 
     def test_many_pages(self):
         self.cluster.create_topic("jobs", 1500)
