@@ -141,6 +141,30 @@ static const char *parse_start_from(struct options *options)
     return is("earliest") || is("latest") ? NULL : "must be earliest or latest";
 }
 
+static void set_flag(struct options *options, int option)
+{
+    switch (option) {
+        case OPTIONS_KEY_ALL_SHARDS:
+            options->has_all_shards = true;
+            break;
+        case OPTIONS_KEY_WARM_UP:
+            options->warms_up = true;
+            break;
+        case OPTIONS_KEY_FORWARD_SIGHUP:
+            options->forwards_sighup = true;
+            break;
+        case OPTIONS_KEY_RESTART_STALLED:
+            options->restarts_stalled = true;
+            break;
+        case OPTIONS_KEY_NO_PREFIX:
+            options->omits_prefix = true;
+            break;
+        case OPTIONS_KEY_QUIET:
+        default:
+            options->is_quiet = true;
+    }
+}
+
 static const char *parse_option(struct options *options, int option)
 {
     switch (option) {
@@ -153,12 +177,6 @@ static const char *parse_option(struct options *options, int option)
             return parse_topic(options);
         case OPTIONS_KEY_SINGLE:
             return parse_single(options);
-        case OPTIONS_KEY_ALL_SHARDS:
-            options->has_all_shards = true;
-            return NULL;
-        case OPTIONS_KEY_WARM_UP:
-            options->warms_up = true;
-            return NULL;
         case OPTIONS_KEY_CRON:
             return parse_cron(options);
         case OPTIONS_KEY_MISSED:
@@ -192,9 +210,6 @@ static const char *parse_option(struct options *options, int option)
             return duration_parse(optarg, 0, DAY_MS, &options->stop_timeout_ms);
         case OPTIONS_KEY_KILL_MODE:
             return parse_kill_mode(options);
-        case OPTIONS_KEY_FORWARD_SIGHUP:
-            options->forwards_sighup = true;
-            return NULL;
         case OPTIONS_KEY_RESTART_BACKOFF_MAX:
             return duration_parse(optarg, 1, DAY_MS, &options->restart_backoff_max_ms);
         case OPTIONS_KEY_COMMIT_INTERVAL:
@@ -205,17 +220,10 @@ static const char *parse_option(struct options *options, int option)
             return duration_parse(optarg, 1, DAY_MS, &options->run_timeout_ms);
         case OPTIONS_KEY_METRICS_ADDRESS:
             return endpoint_parse(span_from_cstr(optarg), &options->metrics_address);
-        case OPTIONS_KEY_RESTART_STALLED:
-            options->restarts_stalled = true;
-            return NULL;
         case OPTIONS_KEY_LOG_FORMAT:
             return parse_log_format(options);
-        case OPTIONS_KEY_NO_PREFIX:
-            options->omits_prefix = true;
-            return NULL;
-        case OPTIONS_KEY_QUIET:
         default:
-            options->is_quiet = true;
+            set_flag(options, option);
             return NULL;
     }
 }
