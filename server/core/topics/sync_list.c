@@ -336,6 +336,10 @@ struct request_error sync_list_read(const struct coordinator *c,
         return failure;
     }
 
+    /* A list that is sure to make this a long task does so before anything is allocated. Many such
+     * tasks may wait for their turn, and no limit counts their memory. */
+    count_searches(req, request->names_count, SPAN_EMPTY);
+
     *list = (struct sync_list){0};
     list->names = arena_alloc_raw(req->arena, (size_t)request->names_count * sizeof *list->names);
     sort_names(req, list);

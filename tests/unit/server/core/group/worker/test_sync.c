@@ -107,14 +107,15 @@ static void pause_planning(struct yield *yield)
 }
 
 /* Plans in a coroutine, as the server does. Returns the error of the response. */
-static int16_t sync_with_pauses(const struct shard_sync_request *request)
+static int16_t sync_with_pauses(const struct shard_sync_request *request,
+                                void (*pause)(struct yield *yield))
 {
     struct fixture_request made = {.req = {.api_key = SHARD_REQUEST_ShardSync,
                                            .body = request,
                                            .arena = &fixture.arena,
                                            .is_sliced = true}};
     struct coordinator *c = fixture.harness.core;
-    struct yield yield = {.pause = pause_planning};
+    struct yield yield = {.pause = pause};
     pauses = 0;
     harness_request(&fixture.harness, &made.req);
     const void *result = coordinator_build_response(c, &made.req, &yield);
@@ -129,7 +130,7 @@ Test(sync, ends_if_the_topic_changes_at_any_pause)
     enum { COUNT = 200 };
     for (deletes_at_pause = 0;; deletes_at_pause++) {
         sync_with(chain_of(COUNT / 2, COUNT));
-        int16_t error = sync_with_pauses(chain_of(0, COUNT));
+        int16_t error = sync_with_pauses(chain_of(0, COUNT), pause_planning);
         if (pauses <= deletes_at_pause) {
             cr_assert_eq(error, KAFKA_NONE);
             break;
@@ -138,6 +139,30 @@ Test(sync, ends_if_the_topic_changes_at_any_pause)
         cr_assert_null(topic());
     }
     cr_assert_gt(pauses, 8 * COUNT / STEPS_PER_PAUSE);
+}
+
+static size_t used_when_queued;
+
+/* Pauses only where the scheduler moves the task to the queue of long ones. */
+static void pause_when_long(struct yield *yield)
+{
+    if (yield->steps < YIELD_LONG_STEPS) {
+        yield->pause_at = YIELD_LONG_STEPS;
+        return;
+    }
+    used_when_queued = fixture.arena.used;
+    yield->pause_at = INT64_MAX;
+}
+
+Test(sync, a_long_list_waits_for_its_turn_without_memory)
+{
+    enum { COUNT = 5000, REQUEST_BYTES = 1000 };
+    sync_with(list_of(0, COUNT));
+    const struct shard_sync_request *request = list_of(0, COUNT);
+    size_t before = fixture.arena.used;
+    cr_assert_eq(sync_with_pauses(request, pause_when_long), KAFKA_NONE);
+    cr_assert_geq(used_when_queued, before);
+    cr_assert_lt(used_when_queued - before, REQUEST_BYTES);
 }
 
 /* ---- Retention ---- */
