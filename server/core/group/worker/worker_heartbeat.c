@@ -289,6 +289,11 @@ static bool awaits_target(const struct worker_heartbeat *hb)
     if (hb->group->consumer->assignment_epoch >= hb->req->join.epoch) {
         return false;
     }
+    /* After its first step the worker is reconciled, so a target that gives it nothing would not
+     * end its wait. */
+    if (hb->member->consumer->worker->version != 0) {
+        return false;
+    }
     if (target_earliest_ms(hb->c, hb->runtime) > hb->c->now_ms + TARGET_SOON_MS) {
         return false;
     }
