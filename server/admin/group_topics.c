@@ -89,8 +89,38 @@ static void add(struct group_topics *topics, uint64_t id)
     topics->ids[at] = id;
 }
 
+static bool has_offset(const struct group_topics *topics, uint64_t id, int32_t partition)
+{
+    return offsets_find(&group_of(topics)->offsets, id, partition) != NULL;
+}
+
+/* The previous page may have ended in the middle of a topic. */
+static int32_t first_partition(const struct group_topics *topics)
+{
+    return (int32_t)(topics->exchange->query.after[1] & INT32_MAX);
+}
+
+bool group_topics_keep_to_cursor(struct group_topics *topics)
+{
+    const struct query *query = &topics->exchange->query;
+    const struct topic *topic = topic_of(topics, topics->from);
+    if (topic == NULL || !span_is_null(query->shard)) {
+        return false;
+    }
+    int32_t first = first_partition(topics);
+    bool fills_page = topic->partitions_count - first > query->limit;
+    if (!fills_page || !has_offset(topics, topic->id, first)) {
+        return false;
+    }
+    /* The list is then full, so the later topics are left to the next page. */
+    topics->cap = 1;
+    add(topics, topic->id);
+    return true;
+}
+
 void group_topics_add_committed(struct group_topics *topics)
 {
+    topics->has_committed = true;
     const struct group *group = group_of(topics);
     uint64_t last = 0;
     uint32_t at = group->offsets.count;
@@ -257,9 +287,20 @@ struct group_topics group_topics_with_uses(struct exchange *exchange, uint64_t g
         topics.ids[topics.count++] = topic->id;
         yield_steps(exchange->yield, 1);
     }
-    group_topics_add_committed(&topics);
     group_topics_add_assigned(&topics);
     return topics;
+}
+
+void group_topics_find_use(struct group_topics *topics, int32_t index, int32_t partition)
+{
+    if (topics->uses[index].is_used || topics->has_committed) {
+        return;
+    }
+    if (has_offset(topics, topics->ids[index], partition)) {
+        topics->uses[index].is_used = true;
+    } else {
+        group_topics_add_committed(topics);
+    }
 }
 
 const struct member *group_topics_owner(const struct group_topics *topics,
@@ -290,8 +331,7 @@ int32_t group_topics_find_shard(const struct exchange *exchange, const struct to
 
 bool group_topics_next(const struct group_topics *topics, struct group_topics_cursor *cursor)
 {
-    /* The previous page may have ended in the middle of a topic. */
-    int32_t first = (int32_t)(topics->exchange->query.after[1] & INT32_MAX);
+    int32_t first = first_partition(topics);
     for (; cursor->index < topics->count; cursor->index++) {
         uint64_t id = topics->ids[cursor->index];
         const struct topic *topic = topic_of(topics, id);

@@ -1,5 +1,5 @@
-/* Collects the topics in which a group has offsets or assigned partitions. The functions scan all
- * offsets and members, and may yield. A topic that is in use throughout the scan is always
+/* Collects the topics in which a group has offsets or assigned partitions. The functions may scan
+ * all offsets and members, and may yield. A topic that is in use throughout the scan is always
  * found. */
 #ifndef SERVER_ADMIN_GROUP_TOPICS_H
 #define SERVER_ADMIN_GROUP_TOPICS_H
@@ -25,10 +25,14 @@ struct group_topics {
     int32_t cap;
     int32_t count;
     struct topic_use *uses; /* parallel to [ids]; only from group_topics_with_uses() */
+    bool has_committed;     /* group_topics_add_committed() has run */
 };
 
 /* Makes room for the topics of the page that the exchange asks for. */
 struct group_topics group_topics_of_page(struct exchange *exchange, uint64_t group);
+/* Ends the page with the topic of its cursor, if that topic is in use and can fill the page.
+ * Returns whether it has done so. No scan is needed then. */
+bool group_topics_keep_to_cursor(struct group_topics *topics);
 /* Adds the topics in which the group has offsets, or has fixed its start. */
 void group_topics_add_committed(struct group_topics *topics);
 void group_topics_add_assigned(struct group_topics *topics);
@@ -36,8 +40,11 @@ void group_topics_add_assigned(struct group_topics *topics);
  * may be paused or backing off before the first commit. */
 void group_topics_add_subscribed(struct group_topics *topics);
 
-/* Lists all topics of the cluster, and how the group uses each. */
+/* Lists all topics of the cluster, and marks those with assigned partitions as used. */
 struct group_topics group_topics_with_uses(struct exchange *exchange, uint64_t group);
+/* For such a list: makes [is_used] of ids[index] cover the offsets too. They are scanned at most
+ * once, and not at all while each topic is assigned or has an offset in its given [partition]. */
+void group_topics_find_use(struct group_topics *topics, int32_t index, int32_t partition);
 /* For such a list: the owner of a partition of ids[index], or NULL. Does not yield. */
 const struct member *group_topics_owner(const struct group_topics *topics,
                                         int32_t index,

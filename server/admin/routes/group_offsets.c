@@ -189,9 +189,12 @@ void group_offsets_respond(struct exchange *exchange, const void *response)
     }
 
     struct group_topics topics = group_topics_of_page(exchange, slot->committed->id);
-    group_topics_add_committed(&topics);
-    group_topics_add_assigned(&topics);
-    group_topics_add_subscribed(&topics);
+    bool is_in_one_topic = group_topics_keep_to_cursor(&topics);
+    if (!is_in_one_topic) {
+        group_topics_add_committed(&topics);
+        group_topics_add_assigned(&topics);
+        group_topics_add_subscribed(&topics);
+    }
 
     /* The group may have been deleted while these scans yielded. */
     slot = state_group_by_id(exchange_state(exchange), topics.group);

@@ -315,6 +315,7 @@ void group_overview_respond(struct exchange *exchange, const void *response)
         .exchange = exchange, .wall_ms = clock_wall_ms(), .others.lag = -1, .unowned.lag = -1};
     copy_members(&view, slot->committed);
     view.topics = group_topics_with_uses(exchange, slot->committed->id);
+    group_topics_add_committed(&view.topics);
     plan_cells(&view);
     for (int32_t i = 0; i < view.topics.count; i++) {
         for (int32_t partition = 0; partition < view.partitions[i]; partition++) {

@@ -338,6 +338,11 @@ static void scan_topic(struct listing *list, int32_t index)
     struct exchange *exchange = list->exchange;
     const struct query *query = &exchange->query;
     uint64_t id = list->topics.ids[index];
+    int32_t first = first_partition(list, id);
+    bool is_before_cursor = first == INT32_MAX;
+    if (span_is_null(query->topic) && !is_before_cursor) {
+        group_topics_find_use(&list->topics, index, first);
+    }
     const struct topic *topic = state_topic_by_id(exchange_state(exchange), id);
     if (topic == NULL) {
         return;
@@ -372,7 +377,7 @@ static void scan_topic(struct listing *list, int32_t index)
         end = entry.partition + 1;
     }
 
-    entry.partition = max(entry.partition, first_partition(list, id));
+    entry.partition = max(entry.partition, first);
     for (; entry.partition < end && !is_complete(list); entry.partition++) {
         scan_shard(list, &entry);
         yield_steps(exchange->yield, SHARD_STEPS);

@@ -1,6 +1,6 @@
 """Search, sort and filters of the admin API's lists, across pages."""
 
-from tests.harness import groups, http_api
+from tests.harness import base, groups, http_api
 from tests.harness.lifecycle import LifecycleTest
 
 
@@ -62,6 +62,41 @@ class ShardList(LifecycleTest):
             scanned.append(sum(page["status_counts"].values()))
             after = page["next"]
         self.assertEqual(scanned, [30, 30, 30, 10])
+
+    def test_a_page_within_a_topic_does_not_scan_all_offsets(self):
+        count, slice_steps = 20_000, 512  # SCHEDULER_SLICE_STEPS
+        self.start(1).create_topic("jobs", count)
+        for first in range(0, count, 500):
+            rows = [{"topic": "jobs", "partition": first + i, "offset": 1} for i in range(500)]
+            self.post("groups/g/seek", {"offsets": rows})
+
+        def count_yields(target):
+            before = int(base.status(self.cluster, 1)["task_yields"])
+            self.assertEqual(self.get(target).status, 200)
+            return int(base.status(self.cluster, 1)["task_yields"]) - before
+
+        for route in "groups/g/offsets?limit=10", "groups/g/shards?sort=partition&limit=10":
+            second_page = f"{route}&after={self.get(route).json['next']}"
+            # The health monitor's tasks yield too, but only now and then.
+            self.wait(
+                lambda page=second_page: count_yields(page) < count // slice_steps // 2,
+                2,
+                f"{route} scans all offsets",
+            )
+
+    def test_the_pages_have_each_topic_with_any_offset(self):
+        self.start(1)
+        committed = {"full": range(20), "unused": [], "last": [19], "even": range(0, 20, 2)}
+        for topic, partitions in committed.items():
+            self.cluster.create_topic(topic, 20)
+            for partition in partitions:
+                row = {"topic": topic, "partition": partition, "offset": 1}
+                self.post("groups/g/seek", {"offsets": [row]})
+        topics = [topic for topic in ("full", "last", "even") for _ in range(20)]
+        for limit in 1, 7, 10, 19, 20:
+            self.assertEqual(self.all("groups/g/offsets", "offsets", "topic", limit), topics)
+            listed = self.all("groups/g/shards?sort=partition", "shards", "topic", limit)
+            self.assertEqual(listed, topics)
 
     def test_search_ignores_case_and_takes_any_bytes(self):
         self.start(1).create_topic("jobs", 1)
