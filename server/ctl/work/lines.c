@@ -4,6 +4,7 @@
 
 #include "rpc/base/decimal.h"
 #include "rpc/base/minmax.h"
+#include "rpc/base/text_file.h"
 
 /* [part] is what the buffer holds, unless it continues a line. */
 static void emit_buffered(struct lines *lines,
@@ -175,6 +176,7 @@ static const char *parse_argument(struct control_line *control, struct span argu
 
 struct control_line lines_parse_control(struct span line, struct span prefix)
 {
+    line = text_file_skip_mark(line); /* a StreamWriter of .NET may begin with one */
     /* A terminal, as with `ssh -t` or `docker run -t`, ends each line with CRLF. */
     if (line.len > 0 && line.data[line.len - 1] == '\r') {
         line.len--;

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "rpc/base/text_file.h"
 #include "server/ctl/work/control.h"
 #include "server/ctl/work/runner.h"
 #include "server/ctl/work/worker.h"
@@ -305,6 +306,7 @@ static bool handle_control(struct work_task *task, struct span line, enum line_p
 
 bool shared_run_handle_line(struct worker *worker, struct span line, enum line_part part)
 {
+    line = text_file_skip_mark(line);
     struct span prefix = prefix_find(line);
     struct work_task *task = find_task(worker, prefix);
     bool begins_with_prefix = prefix.len > 0 && prefix.data == line.data;

@@ -201,6 +201,16 @@ class LongSession(AllShards):
         self.assertIn("lock the output", self.wait_sent("failures")["last_error"])
         self.assertEqual(self.coordinator.offsets, {})
 
+    def test_a_byte_order_mark_and_crlf_are_accepted(self):
+        self.start({A: 5})
+        self.fifo.write(f"\ufeff{self.event('start')['control']} offset 3\r\n".encode())
+        self.assertEqual(self.wait_sent("offsets")["offset"], 3)
+
+    def test_a_process_for_each_shard_may_begin_with_that_mark_too(self):
+        self.coordinator.assign({A: 5})
+        self.work(r"""printf '\357\273\277%s offset 3\n' "$ROSTER_CONTROL"; exec sleep 999""")
+        self.assertEqual(self.wait_sent("offsets")["offset"], 3)
+
     def test_a_confirmation_behind_other_text_is_logged(self):
         self.start({A: 5})
         self.fifo.write(b"done")
