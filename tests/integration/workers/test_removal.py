@@ -69,7 +69,7 @@ class Removal(worker_api.Case):
         self.assertRegex(table, r" ADDRESS +MEMBER-ID\n.* n +127")
         for given in "n", owner.id:
             self.assertIn(
-                f"member {given} may still own",
+                "member n may still own",
                 self.remove(given, "--timeout", "4s", status=UNKNOWN),
             )
         self.assertEqual((owner.send().status, other.send_heartbeat()["shards"]), (410, {}))
