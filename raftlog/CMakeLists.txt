@@ -77,6 +77,7 @@ add_library(raftlog STATIC
     peer/peer_transport.c
     peer/peers.c
     peer/security_params.c
+    replication/confirmation.c
     replication/divergence.c
     replication/entry_cache.c
     replication/entry_read.c

@@ -347,6 +347,7 @@ void raftlog_peer_exchange_on_status(void *ctx,
         peer->alive_at_ms = uv_now(log->loop) - (uint64_t)round_trip_ms;
         peer->reported_term = status->term;
         peer->reported_last_index = status->last_index;
+        raftlog_confirmation_on_response(log, peer, status);
     }
     raftlog_clocks_on_response(log, peer, status->wall_ms, round_trip_ms);
     peer->is_disk_low = status->is_disk_low;

@@ -95,6 +95,9 @@ struct raftlog_events {
     /* Applies a committed proposal. Must be deterministic and accept any input. */
     void (*apply)(void *ctx, const struct raftlog_entry *entry);
 
+    /* A read from raftlog_propose_read() is confirmed, and will not be applied. */
+    void (*confirmed)(void *ctx, uint64_t number);
+
     /* This node won an election. Proposals are rejected until elected() is called. */
     void (*winning)(void *ctx, uint64_t term);
     /* The new leader's barrier (no-op entry) has committed, so all entries of earlier terms are
@@ -250,6 +253,10 @@ enum raftlog_error raftlog_propose(struct raftlog *log, uint64_t number, struct 
 /* Queues a continuation of the previous proposal, ignoring queue_bytes_max. Otherwise a write
  * larger than the queue could never succeed. */
 enum raftlog_error raftlog_propose_more(struct raftlog *log, uint64_t number, struct span data);
+
+/* Queues a read barrier that needs no entry: R37 (confirmed reads). In the order of the proposals,
+ * it is either confirmed() or applied as an empty proposal. Both prove the same. */
+enum raftlog_error raftlog_propose_read(struct raftlog *log, uint64_t number);
 
 enum { RAFTLOG_LINGER_BYTES = 32 << 10 };
 

@@ -99,7 +99,7 @@ static void request_status(struct peer_control_out *out)
 {
     out->asked_ms = now_ms(out->control);
     out->is_asking = true;
-    out->number++;
+    out->number = ++out->control->last_request;
     send_status(out->control, out->link, PEER_STATUS_REQUEST, out->number);
 }
 

@@ -48,6 +48,7 @@ struct peer_control {
     LIST_HEAD(, peer_link) inbound;
     size_t open_count; /* links, dials and timers that have not come back from libuv */
     uint64_t period_ms;
+    uint64_t last_request; /* the requests to all nodes are numbered in one sequence */
     bool is_closing;
     void (*closed)(void *ctx);
 };

@@ -36,6 +36,10 @@ struct peer {
     /* Of that response. [term] and [last_index] may be older, from a request that has come late. */
     uint64_t reported_term;
     uint64_t reported_last_index;
+    /* The numbers of the last request that it has answered, and of the last whose answer supported
+     * this node's term (confirmation.h). */
+    uint64_t answered_request;
+    uint64_t confirmed_request;
     /* What its wall clock showed, and when that was (monotonic; 0: never). The difference to our
      * own clock is not kept, since it would be wrong as soon as somebody sets ours. */
     int64_t clock_ms;

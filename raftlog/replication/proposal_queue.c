@@ -64,6 +64,13 @@ struct span proposal_queue_take(struct proposal_queue *queue, size_t bytes_max, 
     return span_of(start, len);
 }
 
+uint64_t proposal_queue_take_first(struct proposal_queue *queue)
+{
+    uint32_t count;
+    struct span item = proposal_queue_take(queue, 0, &count);
+    return bytes_be64(item.data);
+}
+
 void proposal_queue_clear(struct proposal_queue *queue)
 {
     queue->bytes.len = 0;

@@ -31,6 +31,9 @@ void proposal_queue_push(struct proposal_queue *queue, uint64_t number, struct s
  * [*count]: how many; 0: none waits. The result borrows from the queue until the next call. */
 struct span proposal_queue_take(struct proposal_queue *queue, size_t bytes_max, uint32_t *count);
 
+/* Takes the first proposal, which must exist, and returns its number. */
+uint64_t proposal_queue_take_first(struct proposal_queue *queue);
+
 void proposal_queue_clear(struct proposal_queue *queue);
 
 #endif

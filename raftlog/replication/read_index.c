@@ -1,5 +1,5 @@
 /* Determines whether this node's state is recent enough to serve reads, like ReadIndex (Raft
- * thesis, section 6.4) but without the leader's confirmation round.
+ * thesis, section 6.4) but without the leader's confirmation round (confirmation.h).
  *
  * A follower requests the leader's last index. The leader has every committed entry, so a follower
  * that has applied this index has everything acknowledged before the request. A new leader may

@@ -24,8 +24,8 @@ static bool is_draining(const struct raftlog *log)
     return log->leader_transfer.is_active || log->epoch_close.is_active;
 }
 
-/* Leases are renewed through read barriers, so rejecting those would stop all workers: R24 (worker
- * leases). They may use half of the reserve. The rest keeps reads from filling the disk. */
+/* A lease may be renewed through an empty proposal, so rejecting those could stop all workers: R24
+ * (worker leases). They may use half of the reserve. The rest keeps them from filling the disk. */
 static bool has_disk_space(const struct raftlog *log, struct span data)
 {
     if (!log->is_disk_low) {
@@ -33,6 +33,29 @@ static bool has_disk_space(const struct raftlog *log, struct span data)
     }
     bool is_read_barrier = data.len == 0;
     return is_read_barrier && log->free_bytes >= log->options.free_bytes_min / 2;
+}
+
+static enum raftlog_error push(struct raftlog *log,
+                               uint64_t number,
+                               struct span data,
+                               size_t bytes_max,
+                               uint64_t due_ms)
+{
+    struct proposal_queue *queue = &log->submission.queue;
+    if (proposal_queue_bytes(queue) + proposal_queue_cost(data) > bytes_max) {
+        return RAFTLOG_FULL;
+    }
+    /* Under load, the queue would otherwise never drain. */
+    if (is_draining(log)) {
+        return RAFTLOG_NOT_LEADER;
+    }
+
+    /* Proposals keep their order, so the whole queue is due when any of them is. */
+    if (queue->count == 0 || due_ms < log->submission.due_ms) {
+        log->submission.due_ms = due_ms;
+    }
+    proposal_queue_push(queue, number, data);
+    return RAFTLOG_OK;
 }
 
 static enum raftlog_error enqueue(struct raftlog *log,
@@ -50,21 +73,19 @@ static enum raftlog_error enqueue(struct raftlog *log,
     if (!has_disk_space(log, data)) {
         return RAFTLOG_FULL;
     }
-    struct proposal_queue *queue = &log->submission.queue;
-    if (proposal_queue_bytes(queue) + proposal_queue_cost(data) > bytes_max) {
-        return RAFTLOG_FULL;
+    enum raftlog_error error = push(log, number, data, bytes_max, due_ms);
+    if (error == RAFTLOG_OK) {
+        log->submission.needing_entry = log->submission.queue.count;
     }
-    /* Under load, the queue would otherwise never drain. */
-    if (is_draining(log)) {
+    return error;
+}
+
+enum raftlog_error raftlog_propose_read(struct raftlog *log, uint64_t number)
+{
+    if (!is_accepting(log)) {
         return RAFTLOG_NOT_LEADER;
     }
-
-    /* Proposals keep their order, so the whole queue is due when any of them is. */
-    if (queue->count == 0 || due_ms < log->submission.due_ms) {
-        log->submission.due_ms = due_ms;
-    }
-    proposal_queue_push(queue, number, data);
-    return RAFTLOG_OK;
+    return push(log, number, SPAN_EMPTY, log->options.queue_bytes_max, 0);
 }
 
 enum raftlog_error raftlog_propose(struct raftlog *log, uint64_t number, struct span data)
@@ -111,6 +132,7 @@ static struct raft_buffer pack(struct raftlog *log)
                                   .ends_epoch = log->epoch_close.is_submitted};
     struct span body =
         proposal_queue_take(&submission->queue, log->options.batch_bytes_max, &header.count);
+    submission->needing_entry -= min(submission->needing_entry, header.count);
     submission->scratch.len = 0;
     batch_seal(&header, body, &submission->scratch);
     submission->batches++;
@@ -130,6 +152,12 @@ static void submit(struct raftlog *log)
     struct submission *submission = &log->submission;
     if (!is_accepting(log) || log->raft.transfer != NULL) {
         return;
+    }
+    /* The entry takes the round's reads. An overdue round goes on without them, so that later
+     * reads wait for no other until the voters answer again. */
+    submission->reads_in_round = 0;
+    if (!raftlog_confirmation_is_overdue(log)) {
+        submission->round = (struct confirmation){0};
     }
     struct raft_buffer buffer = pack(log);
     submission->submitted_ns = uv_hrtime();
@@ -210,9 +238,71 @@ static void gather(struct raftlog *log)
     uv_idle_start(&submission->gatherer, on_idle);
 }
 
-void raftlog_submission_check(struct raftlog *log)
+/* Without an entry, nothing would carry the commit index to the followers. */
+static void broadcast_commit(struct raftlog *log)
+{
+    if (log->guard.commit_unsent != 0 && !log->submission.is_in_flight) {
+        guard_broadcast_commit(&log->guard);
+    }
+}
+
+/* ---- Reads ---- */
+
+/* A read must see the entry in flight, so a round begins only after that is applied. */
+static bool wants_round(const struct raftlog *log)
+{
+    const struct submission *submission = &log->submission;
+    bool has_only_reads = submission->queue.count > 0 && submission->needing_entry == 0;
+    bool prefers_entry = raftlog_confirmation_is_overdue(log) && has_disk_space(log, SPAN_EMPTY);
+    return has_only_reads && !submission->is_in_flight && !prefers_entry;
+}
+
+static void advance_round(struct raftlog *log)
 {
     struct submission *submission = &log->submission;
+    if (!confirmation_is_active(&submission->round)) {
+        submission->reads_in_round = min(submission->queue.count, PROPOSAL_QUEUE_BATCH_MAX);
+    }
+    raftlog_confirmation_ask(log);
+
+    submission->gathered = 0;
+    if (raftlog_confirmation_has_majority(log)) { /* this node is alone */
+        uv_idle_start(&submission->gatherer, on_idle);
+    } else {
+        uv_idle_stop(&submission->gatherer);
+    }
+    if (!raftlog_confirmation_is_overdue(log)) {
+        uint64_t left_ms = submission->round.due_ms - uv_now(log->loop);
+        uv_timer_start(&submission->linger, on_linger_end, left_ms, 0);
+    }
+}
+
+static void end_round_if_confirmed(struct raftlog *log)
+{
+    struct submission *submission = &log->submission;
+    if (!raftlog_confirmation_has_majority(log) || !is_accepting(log)) {
+        return;
+    }
+    submission->round = (struct confirmation){0};
+    while (submission->reads_in_round > 0) {
+        submission->reads_in_round--;
+        submission->needing_entry -= min(submission->needing_entry, 1);
+        uint64_t number = proposal_queue_take_first(&submission->queue);
+        log->report.events->confirmed(log->report.ctx, number);
+    }
+}
+
+/* ---- Each loop iteration ---- */
+
+static void advance(struct raftlog *log)
+{
+    struct submission *submission = &log->submission;
+    if (wants_round(log)) {
+        advance_round(log);
+        broadcast_commit(log);
+        return;
+    }
+
     bool can_submit = !submission->is_in_flight && submission->queue.count > 0;
     bool lingers = can_submit && may_linger(log);
     if (lingers) {
@@ -232,24 +322,33 @@ void raftlog_submission_check(struct raftlog *log)
 
     if (is_due) {
         submit(log);
-    } else if (log->guard.commit_unsent != 0 && !submission->is_in_flight) {
-        /* There is no entry that would carry the commit index to the followers. */
-        guard_broadcast_commit(&log->guard);
+    } else {
+        broadcast_commit(log);
     }
 }
 
-/* What timers have proposed must not wait for the next event. */
+void raftlog_submission_check(struct raftlog *log)
+{
+    end_round_if_confirmed(log);
+    advance(log);
+}
+
+/* What timers have proposed must not wait for the next event. No callback runs here, since the
+ * application may already have set its timers for this iteration. */
 void raftlog_submission_prepare(struct raftlog *log)
 {
-    struct submission *submission = &log->submission;
-    if (submission->gathered == 0) {
-        raftlog_submission_check(log);
+    if (log->submission.gathered == 0) {
+        advance(log);
     }
 }
 
 void raftlog_submission_drop(struct raftlog *log)
 {
-    proposal_queue_clear(&log->submission.queue);
+    struct submission *submission = &log->submission;
+    proposal_queue_clear(&submission->queue);
+    submission->needing_entry = 0;
+    submission->reads_in_round = 0;
+    submission->round = (struct confirmation){0};
 }
 
 void raftlog_broadcast_commit(struct raftlog *log)

@@ -8,19 +8,24 @@
  * client waits for one iteration, which takes microseconds.
  *
  * While the queue holds only lingering proposals (raftlog_propose_lingering()), submission waits
- * until the first of them is due. */
+ * until the first of them is due. While it holds only reads, a round (confirmation.h) takes the
+ * place of the entry. A write does not wait for the round, but takes the reads into its entry. */
 #ifndef RAFTLOG_REPLICATION_SUBMISSION_H
 #define RAFTLOG_REPLICATION_SUBMISSION_H
 
 #include <raft.h>
 #include <uv.h>
 
+#include "raftlog/replication/confirmation.h"
 #include "raftlog/replication/proposal_queue.h"
 
 struct raftlog;
 
 struct submission {
     struct proposal_queue queue;
+    size_t needing_entry; /* how many at the front of the queue end with the last that is no read */
+    struct confirmation round;
+    size_t reads_in_round; /* how many at the front of the queue were there when the round began */
     struct raft_apply request;
     bool is_in_flight;
     uint64_t submitted_ns; /* since when, by uv_hrtime() */

@@ -324,6 +324,16 @@ void coordinator_apply(struct coordinator *c, const struct applied *applied, int
     runtime_process_dirty(c);
 }
 
+void coordinator_confirmed(struct coordinator *c, uint64_t number, int64_t now_ms)
+{
+    c->now_ms = now_ms;
+    if (c->role != ROLE_FOLLOWING) {
+        proposals_applied(c, number, NULL, 0);
+        costly_writes_resume(c);
+        runtime_process_dirty(c);
+    }
+}
+
 void coordinator_proposal_rejected(struct coordinator *c,
                                    uint64_t number,
                                    bool full,

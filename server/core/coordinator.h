@@ -90,6 +90,8 @@ struct applied {
     struct span records;
 };
 void coordinator_apply(struct coordinator *c, const struct applied *applied, int64_t now_ms);
+/* The log has confirmed a read of this term without an entry (effect.is_read). */
+void coordinator_confirmed(struct coordinator *c, uint64_t number, int64_t now_ms);
 
 /* Runs due timers and the ready queue. [wall_ms] is the wall clock for offset expiry, or -1 if it
  * is unreliable: R19 (wall clock). */

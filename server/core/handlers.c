@@ -25,6 +25,15 @@
     .operation = ACL_##operation_, .resource = ACL_TOPIC, \
     .name_at = offsetof(struct body##_request, topic)
 
+/* The reads and the heartbeats. None of them takes the state's timestamp for the current time. */
+#define READS_WITHOUT_ENTRY(key) \
+    ((key) == (int)API_Heartbeat || (key) == (int)API_ConsumerGroupHeartbeat || \
+     (key) == (int)API_OffsetFetch || (key) == (int)API_DescribeGroups || \
+     (key) == (int)API_ConsumerGroupDescribe || (key) == (int)API_ListGroups || \
+     (key) == (int)WORKER_REQUEST_WorkerHeartbeat || (key) == (int)REQUEST_READ || \
+     (key) == (int)SHARD_REQUEST_ShardDescribe || (key) == (int)SHARD_REQUEST_ShardHolders || \
+     (key) == (int)SHARD_REQUEST_GroupSeekStatus)
+
 const struct request_handler *handlers_find(int16_t api_key)
 {
     switch (api_key) {
@@ -37,6 +46,7 @@ const struct request_handler *handlers_find(int16_t api_key)
             .target = SENT_TO_##target_,                                               \
             .loading = KAFKA_##loading_,                                               \
             .timeout = KAFKA_##timeout_,                                               \
+            .reads_without_entry = READS_WITHOUT_ENTRY(key),                           \
             .permission = {permission_},                                               \
         };                                                                             \
         return &handler;                                                               \

@@ -178,6 +178,7 @@ void coordinator_winning(struct coordinator *c, uint64_t term, int64_t now_ms)
     set_leader(c, c->node_id);
     c->next_number = 1;
     c->applied = 0;
+    c->applied_entry = 0;
     c->is_elected = false;
     c->has_begun = false;
     c->barrier_needed = false;

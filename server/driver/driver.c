@@ -15,6 +15,9 @@ static enum raftlog_error enqueue(struct raftlog *log, const struct effect *effe
     if (log == NULL) {
         return RAFTLOG_NOT_LEADER;
     }
+    if (effect->is_read) {
+        return raftlog_propose_read(log, effect->number);
+    }
     if (effect->linger_ms > 0) {
         return raftlog_propose_lingering(log, effect->number, effect->records,
                                          (unsigned)effect->linger_ms);

@@ -52,6 +52,14 @@ static void on_apply(void *ctx, const struct raftlog_entry *entry)
     crash_set_entry(0);
 }
 
+static void on_confirmed(void *ctx, uint64_t number)
+{
+    struct driver *driver = ctx;
+    int64_t now_ms = driver_begin_input(driver);
+    coordinator_confirmed(driver->coordinator, number, now_ms);
+    driver_end_input(driver, now_ms);
+}
+
 static void on_winning(void *ctx, uint64_t term)
 {
     struct driver *driver = ctx;
@@ -189,6 +197,7 @@ static void on_replay_mismatch(void *ctx, const char *message)
 
 static const struct raftlog_events events = {
     .apply = on_apply,
+    .confirmed = on_confirmed,
     .winning = on_winning,
     .elected = on_elected,
     .deposed = on_deposed,

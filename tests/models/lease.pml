@@ -322,8 +322,9 @@ inline step_arrive_at_deposed() {
     place == SENT && stale.exists -> place = AT_DEPOSED
 }
 
-/* An entry that was proposed after the heartbeat arrived is committed. If a failover follows, the
- * deposed leader may learn of that from delayed acks, and respond at any later time.
+/* The leadership is confirmed after the heartbeat arrived, by an entry or as in confirmation.pml.
+ * If a failover follows, the deposed leader may learn of that from delayed answers, and respond at
+ * any later time.
  * In the code: read_barrier_delays(). */
 inline step_read_barrier() {
     place == AT_LEADER && pending == NONE ->

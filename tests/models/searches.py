@@ -46,6 +46,8 @@ GROW = Search(
 LEASE = Search("lease", "lease", "VERSIONS=5 SESSION=3 MAY_FREEZE=false")
 LONG_LEASE = Search("long_lease", "lease", "VERSIONS=3 SESSION=5 MAY_FREEZE=false")
 FREEZE = Search("freeze", "lease", "VERSIONS=4 SESSION=3 MAY_FREEZE=true")
+CONFIRM = Search("confirm", "confirmation", "VOTERS=3 DISK_LOSSES=2")
+CONFIRM_FIVE = Search("confirm_five", "confirmation", "VOTERS=5 DISK_LOSSES=1")
 
 SEARCHES = [
     REPLACE,
@@ -84,4 +86,11 @@ SEARCHES = [
     LEASE.without("barrier_if_changed", violates="one_owner"),
     LEASE.without("barrier_if_unchanged", violates="one_owner"),
     LEASE.without("high_water_mark", violates="epochs_rise"),
+    CONFIRM,
+    CONFIRM_FIVE,
+    CONFIRM.without("ask_after_arrival", violates="no_stale_read"),
+    CONFIRM.without("majority_answers", violates="no_stale_read"),
+    CONFIRM.without("only_voters", violates="no_stale_read"),
+    CONFIRM.without("same_term", violates="no_stale_read"),
+    CONFIRM.without("intact_disk", violates="no_stale_read"),
 ]

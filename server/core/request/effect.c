@@ -57,6 +57,14 @@ void effects_propose(struct effects *effects,
     effect->records = arena_copy(&effects->arena, records);
 }
 
+void effects_propose_read(struct effects *effects, uint64_t number)
+{
+    struct effect *effect = push(effects, EFFECT_PROPOSE);
+    effect->number = number;
+    effect->records = SPAN_EMPTY;
+    effect->is_read = true;
+}
+
 void effects_compute(struct effects *effects, struct job *job)
 {
     struct effect *effect = push(effects, EFFECT_COMPUTE);

@@ -33,6 +33,7 @@ struct effect {
     uint64_t number;
     struct span records; /* valid until effects_reset() */
     int32_t linger_ms;   /* how long it may wait for later proposals to share its log entry */
+    bool is_read;        /* it is empty, and coordinator_confirmed() may replace its apply */
     /* EFFECT_COMPUTE */
     struct job *job; /* compute_job.h; owned by the driver until coordinator_computed() */
     /* EFFECT_AUDIT */
@@ -54,6 +55,7 @@ void effects_close(struct effects *effects);
 void effects_response(struct effects *effects, struct request *req, const void *response);
 void effects_build_response(struct effects *effects, struct request *req);
 /* Copies [records]. */
+void effects_propose_read(struct effects *effects, uint64_t number);
 void effects_propose(struct effects *effects,
                      uint64_t number,
                      struct span records,

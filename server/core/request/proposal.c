@@ -11,11 +11,7 @@ void proposals_init(struct proposals *proposals)
     TAILQ_INIT(&proposals->all);
 }
 
-struct proposal *proposal_submit_lingering(struct coordinator *c,
-                                           struct request *req,
-                                           struct span records,
-                                           int32_t linger_ms,
-                                           proposal_fn *done)
+static struct proposal *enqueue(struct coordinator *c, struct request *req, proposal_fn *done)
 {
     ensure(c->role != ROLE_FOLLOWING);
     ensure(req == NULL || req->link == NULL);
@@ -23,7 +19,6 @@ struct proposal *proposal_submit_lingering(struct coordinator *c,
     proposal->number = c->next_number++;
     proposal->req = req;
     proposal->done = done;
-    proposal->may_linger = linger_ms > 0;
     proposal->deadline_ms = c->now_ms + LIMIT_PROPOSAL_TIMEOUT_MS;
     /* The request may time out while its records can still be applied, and need their quota. */
     if (req != NULL) {
@@ -34,8 +29,27 @@ struct proposal *proposal_submit_lingering(struct coordinator *c,
     if (c->proposals.due == NULL) {
         c->proposals.due = proposal;
     }
-    effects_propose(&c->effects, proposal->number, records, linger_ms);
     c->counters.proposals++;
+    return proposal;
+}
+
+struct proposal *proposal_submit_lingering(struct coordinator *c,
+                                           struct request *req,
+                                           struct span records,
+                                           int32_t linger_ms,
+                                           proposal_fn *done)
+{
+    struct proposal *proposal = enqueue(c, req, done);
+    proposal->may_linger = linger_ms > 0;
+    effects_propose(&c->effects, proposal->number, records, linger_ms);
+    return proposal;
+}
+
+struct proposal *proposal_submit_read(struct coordinator *c, struct request *req, proposal_fn *done)
+{
+    struct proposal *proposal = enqueue(c, req, done);
+    proposal->is_read = true;
+    effects_propose_read(&c->effects, proposal->number);
     return proposal;
 }
 
@@ -99,6 +113,9 @@ void proposals_applied(struct coordinator *c,
     ensure(proposal != NULL && proposal->number == number);
     dequeue(c, proposal);
     c->applied = number;
+    if (!proposal->is_read) {
+        c->applied_entry = number;
+    }
     proposal->done(c, proposal, apply_results, count);
     free(proposal);
 }

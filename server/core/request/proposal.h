@@ -46,6 +46,7 @@ struct proposal {
     void (*drop)(void *data);    /* frees data if [done] is never called; may be NULL */
     int64_t deadline_ms;
     bool may_linger;
+    bool is_read;
     struct reservation reserved; /* moved from the request (state_quota.h) */
 
     /* For group/runtime/pending_write.c. */
@@ -77,6 +78,9 @@ struct proposal *proposal_submit_lingering(struct coordinator *c,
                                            struct span records,
                                            int32_t linger_ms,
                                            proposal_fn *done);
+/* A read barrier that may get no entry, and then leaves the state's index and timestamp as they
+ * are: R37 (confirmed reads). */
+struct proposal *proposal_submit_read(struct coordinator *c, struct request *req, proposal_fn *done);
 
 /* ---- For coordinator.c and leadership.c ---- */
 
@@ -87,7 +91,7 @@ struct proposals {
 };
 
 void proposals_init(struct proposals *proposals);
-/* The log has applied the proposal with this number. */
+/* The log has applied or confirmed the proposal with this number. */
 void proposals_applied(struct coordinator *c,
                        uint64_t number,
                        const struct apply_result *apply_results,

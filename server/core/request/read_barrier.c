@@ -54,7 +54,8 @@ static void shared_drop(void *data)
 static bool can_share(const struct proposal *proposal, const struct request *req)
 {
     bool is_awaited_barrier = proposal->next_step != NULL && proposal->req != NULL;
-    return is_awaited_barrier && proposal->number >= req->first_proposal;
+    bool is_enough = !proposal->is_read || req->handler->reads_without_entry;
+    return is_awaited_barrier && is_enough && proposal->number >= req->first_proposal;
 }
 
 static void share(struct coordinator *c, struct proposal *barrier, struct request *req)
@@ -108,10 +109,18 @@ static void confirmed(struct coordinator *c,
     }
 }
 
+/* Each term gets one entry, by which the followers rule out an outage, R29 (mirror), and which
+ * puts the versions of its standbys above those of earlier terms. */
+static bool needs_entry(const struct coordinator *c, const struct request *req)
+{
+    return req == NULL || !req->handler->reads_without_entry || c->applied_entry == 0;
+}
+
 void read_barrier_then(struct coordinator *c, struct request *req, request_fn *next)
 {
-    struct buf nothing = BUF_EMPTY;
-    struct proposal *proposal = proposal_submit(c, req, &nothing, confirmed);
+    struct proposal *proposal = needs_entry(c, req)
+                                    ? proposal_submit_span(c, req, SPAN_EMPTY, confirmed)
+                                    : proposal_submit_read(c, req, confirmed);
     proposal->next_step = next;
 }
 

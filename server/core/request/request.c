@@ -75,11 +75,12 @@ static void authorize_and_handle(struct coordinator *c, struct request *req)
     req->handler->handle(c, req);
 }
 
-/* Any entry that was proposed after the request arrived confirms leadership once it is applied. A
+/* Anything that was proposed after the request arrived confirms leadership once it is applied. A
  * client that has gone cannot be misled by a stale response. */
 static bool needs_confirmation(const struct coordinator *c, const struct request *req)
 {
-    return c->applied < req->first_proposal && !req->gone;
+    uint64_t applied = req->handler->reads_without_entry ? c->applied : c->applied_entry;
+    return applied < req->first_proposal && !req->gone;
 }
 
 void request_dispatch(struct coordinator *c, struct request *req)

@@ -227,9 +227,9 @@ bool sync_task_is_fresh(const struct sync_task *task)
  * the same index, and would otherwise count as mirrored without having been read. */
 int64_t sync_task_read_barrier(struct sync_task *task)
 {
-    const struct read_response *response = call(task, REQUEST_READ, NULL);
+    const struct read_response *response = call(task, REQUEST_READ_BY_ENTRY, NULL);
     if (!sync_task_is_fresh(task)) {
-        response = call(task, REQUEST_READ, NULL);
+        response = call(task, REQUEST_READ_BY_ENTRY, NULL);
     }
     if (response == NULL || response->error_code != KAFKA_NONE) {
         return -1;

@@ -4,6 +4,7 @@ add_executable(test_raftlog
     leader.c
     log_files.c
     syncs.c
+    test_confirmation.c
     test_hard_state.c
     test_batch.c
     test_caught_up.c

@@ -7,8 +7,9 @@
 
 #include <stdint.h>
 
-/* The API key. The request has no body. */
-enum { REQUEST_READ = 20000 };
+/* The API keys. The requests have no body. The second always gets a log entry, which advances the
+ * state's index and timestamp. */
+enum { REQUEST_READ = 20000, REQUEST_READ_BY_ENTRY = 20099 };
 
 struct read_response {
     int16_t error_code;

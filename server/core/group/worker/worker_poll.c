@@ -130,8 +130,7 @@ void worker_poll(struct worker_heartbeat *hb)
     }
 
     /* R24 (worker leases): the length of the poll does not prove that this node still leads,
-     * because delayed acks postpone its step-down. An entry that was proposed during the poll does.
-     */
+     * because delayed acks postpone its step-down. A barrier during the poll does. */
     if (read_barrier_delays(c, hb->req)) {
         hb->req->heartbeat.skips_long_poll = true;
         return;

@@ -266,6 +266,7 @@ static void won(struct sim *sim, struct machine *machine, uint64_t term)
     dict_set_number(sim->oracle->dict, key, machine->at + 1);
     tap.counts.elections++;
     machine->term = term;
+    machine->first_stale_read = 0;
     machine->was_leading = false;
     machine->stopped_ms = -1;
     if (term > sim->term) {
@@ -274,6 +275,23 @@ static void won(struct sim *sim, struct machine *machine, uint64_t term)
     sim_trace(sim, "n%d wins term %" PRIu64, machine->at + 1, term);
     if (sim_has_kafka_clients(sim)) {
         probe_old_leader(sim, machine);
+    }
+}
+
+static void proposed_read(const struct sim *sim, struct machine *machine, uint64_t number)
+{
+    if (sim->term > machine->term && machine->first_stale_read == 0) {
+        machine->first_stale_read = number;
+    }
+}
+
+/* R37 (confirmed reads) */
+static void confirmed(struct sim *sim, const struct machine *machine, uint64_t number)
+{
+    tap.counts.confirmed++;
+    if (machine->first_stale_read != 0 && number >= machine->first_stale_read) {
+        sim_fail(sim, "n%d confirms a read of term %" PRIu64 " that came after term %" PRIu64
+                 " was won", machine->at + 1, machine->term, sim->term);
     }
 }
 
@@ -411,6 +429,9 @@ static void before(void *ctx, const struct input *input)
         case INPUT_APPLY:
             apply_begins(sim, machine, input->applied);
             break;
+        case INPUT_CONFIRMED:
+            confirmed(sim, machine, input->number);
+            break;
         case INPUT_TICK:
             if (input->wall_ms > sim->wall_ms_max) {
                 sim->wall_ms_max = input->wall_ms;
@@ -472,6 +493,9 @@ static void effect(void *ctx,
             break;
         case EFFECT_PROPOSE:
             tap_sample_clocks(sim);
+            if (effect->is_read) {
+                proposed_read(sim, machine, effect->number);
+            }
             if (sim_has_kafka_clients(sim)) {
                 oracle_proposed(sim, machine, effect->records);
             } else {

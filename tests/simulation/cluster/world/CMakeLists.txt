@@ -52,6 +52,7 @@ set(SIM_WRAPPED
         fdopendir readdir dirfd closedir
         raft_uv_init getsockopt setsockopt getaddrinfo freeaddrinfo
         coordinator_request coordinator_disconnected coordinator_apply coordinator_tick coordinator_winning
+        coordinator_confirmed
         coordinator_elected coordinator_suspended coordinator_deposed coordinator_proposal_rejected
         coordinator_leader coordinator_node coordinator_computed coordinator_stopping
         coordinator_restore effects_next shutdown_advance)

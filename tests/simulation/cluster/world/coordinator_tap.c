@@ -80,6 +80,13 @@ INPUT(apply,
       now_ms,
       applied,
       applied)
+INPUT(confirmed,
+      (struct coordinator * c, uint64_t number, int64_t now_ms),
+      (c, number, now_ms),
+      INPUT_CONFIRMED,
+      now_ms,
+      number,
+      number)
 INPUT(computed,
       (struct coordinator * c, struct job *job, int64_t now_ms),
       (c, job, now_ms),

@@ -15,6 +15,7 @@ enum input_kind {
     INPUT_REQUEST,
     INPUT_GONE,
     INPUT_APPLY,
+    INPUT_CONFIRMED,
     INPUT_COMPUTED,
     INPUT_TICK,
     INPUT_WINNING,
@@ -38,7 +39,7 @@ struct input {
         struct request *req;           /* request, gone */
         const struct applied *applied; /* apply */
         uint64_t term;                 /* winning, elected */
-        uint64_t number;               /* rejected */
+        uint64_t number;               /* confirmed, rejected */
         uint64_t node_id;              /* leader, node */
         int64_t wall_ms;               /* tick */
         const struct span *snapshot;   /* restore */
