@@ -26,11 +26,11 @@
     .name_at = offsetof(struct body##_request, topic)
 
 /* The reads and the heartbeats. None of them takes the state's timestamp for the current time. */
-#define READS_WITHOUT_ENTRY(key) \
-    ((key) == (int)API_Heartbeat || (key) == (int)API_ConsumerGroupHeartbeat || \
-     (key) == (int)API_OffsetFetch || (key) == (int)API_DescribeGroups || \
-     (key) == (int)API_ConsumerGroupDescribe || (key) == (int)API_ListGroups || \
-     (key) == (int)WORKER_REQUEST_WorkerHeartbeat || (key) == (int)REQUEST_READ || \
+#define READS_WITHOUT_ENTRY(key)                                                              \
+    ((key) == (int)API_Heartbeat || (key) == (int)API_ConsumerGroupHeartbeat ||               \
+     (key) == (int)API_OffsetFetch || (key) == (int)API_DescribeGroups ||                     \
+     (key) == (int)API_ConsumerGroupDescribe || (key) == (int)API_ListGroups ||               \
+     (key) == (int)WORKER_REQUEST_WorkerHeartbeat || (key) == (int)REQUEST_READ ||            \
      (key) == (int)SHARD_REQUEST_ShardDescribe || (key) == (int)SHARD_REQUEST_ShardHolders || \
      (key) == (int)SHARD_REQUEST_GroupSeekStatus)
 

@@ -68,6 +68,9 @@ BUGS = {
     62: Bug("a heartbeat gets its response without a proof that the node leads", ("workers",)),
     63: Bug("a removed worker loses its shards at once", ("workers",)),
     64: Bug("a topic that is made again does not wait for the old one's workers", ("workers",)),
+    65: Bug("an answer to an earlier request confirms a read", ("reads",)),
+    66: Bug("a node of a later term confirms a read", ("reads",)),
+    67: Bug("less than a majority confirms a read", ("reads",)),
     70: Bug("a proof of SCRAM is compared by length 0", ("logins",)),
     71: Bug("a follower verifies a login without asking its leader", ("users",)),
     72: Bug("the grandchildren of a reopened shard do not wait", ("streams",)),
@@ -181,6 +184,13 @@ SUITES = {
         "tests/simulation/cluster",
         "sim",
         lambda seed: ["--seed", str(seed), "--workload", "slow_links"],
+        r"^FAILED seed=\d+[^:]*: (.+)$",
+    ),
+    "reads": Suite(
+        "the same with deposed leaders that are asked for reads",
+        "tests/simulation/cluster",
+        "sim",
+        lambda seed: ["--seed", str(seed), "--workload", "reads"],
         r"^FAILED seed=\d+[^:]*: (.+)$",
     ),
     "workers": Suite(

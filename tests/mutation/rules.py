@@ -332,6 +332,7 @@ RULES = {
     2353: part("R35", "a newly started worker hides the loss", "scenario.worker.lost_offsets"),
     2354: part("R35", "start offsets hide the loss", "scenario.cutover.lost_offsets"),
     2355: part("R35", "imported offsets stay provisional", "scenario.worker.lost_offsets"),
+    2371: part("R37", "a node that has lost its disk confirms a read", "raftlog.unit"),
 }
 
 # One of each layer.

@@ -47,6 +47,7 @@ CLUSTER_WORKLOADS = {
     "smoke": "--workload smoke --twice",
     "slow_disks": "--workload slow_disks",
     "slow_links": "--workload slow_links",
+    "reads": "--workload reads",
     "disk": "--workload disk",
     "network": "--workload network",
 }

@@ -74,8 +74,8 @@ struct coordinator {
     /* Proposals. Their numbers begin with 1 in each term. */
     struct proposals proposals;
     uint64_t next_number;
-    uint64_t applied;                   /* the number of the last one that was applied or confirmed */
-    uint64_t applied_entry;             /* that of the last one that was no read */
+    uint64_t applied;       /* the number of the last one that was applied or confirmed */
+    uint64_t applied_entry; /* that of the last one that was no read */
     struct apply_result *apply_results; /* buffer for the results of one proposal */
     size_t apply_results_cap;
     struct reservations reservations; /* of all requests and proposals (state_quota.h) */

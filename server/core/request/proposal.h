@@ -80,7 +80,9 @@ struct proposal *proposal_submit_lingering(struct coordinator *c,
                                            proposal_fn *done);
 /* A read barrier that may get no entry, and then leaves the state's index and timestamp as they
  * are: R37 (confirmed reads). */
-struct proposal *proposal_submit_read(struct coordinator *c, struct request *req, proposal_fn *done);
+struct proposal *proposal_submit_read(struct coordinator *c,
+                                      struct request *req,
+                                      proposal_fn *done);
 
 /* ---- For coordinator.c and leadership.c ---- */
 

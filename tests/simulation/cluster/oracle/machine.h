@@ -11,14 +11,14 @@ struct machine_private; /* defined by each simulation */
 
 struct machine {
     int at;
-    uint64_t incarnation;     /* of its process */
-    struct coordinator *core; /* NULL: down */
-    uint64_t position;        /* number of proposals applied */
-    uint64_t term;            /* the term in which it considers itself leader; 0: none */
+    uint64_t incarnation;      /* of its process */
+    struct coordinator *core;  /* NULL: down */
+    uint64_t position;         /* number of proposals applied */
+    uint64_t term;             /* the term in which it considers itself leader; 0: none */
     uint64_t first_stale_read; /* its first of this term since another node has won; 0: none */
-    bool is_cut;              /* deposed without knowing it */
-    int64_t pauses_ms;        /* total time paused */
-    int64_t input_ms;         /* its own clock at its last input */
+    bool is_cut;               /* deposed without knowing it */
+    int64_t pauses_ms;         /* total time paused */
+    int64_t input_ms;          /* its own clock at its last input */
 
     /* The group clock stops while the node is not leading: R9 (frozen leader). */
     bool was_leading;

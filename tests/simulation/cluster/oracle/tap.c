@@ -288,10 +288,10 @@ static void proposed_read(const struct sim *sim, struct machine *machine, uint64
 /* R37 (confirmed reads) */
 static void confirmed(struct sim *sim, const struct machine *machine, uint64_t number)
 {
-    tap.counts.confirmed++;
     if (machine->first_stale_read != 0 && number >= machine->first_stale_read) {
-        sim_fail(sim, "n%d confirms a read of term %" PRIu64 " that came after term %" PRIu64
-                 " was won", machine->at + 1, machine->term, sim->term);
+        sim_fail(sim,
+                 "n%d confirms a read of term %" PRIu64 " that came after term %" PRIu64 " was won",
+                 machine->at + 1, machine->term, sim->term);
     }
 }
 

@@ -7,7 +7,7 @@
 #include "tests/simulation/cluster/runner/sim.h"
 
 struct tap_counts {
-    uint64_t entries, applied, confirmed, restored, elections, suspensions, foreign_requests;
+    uint64_t entries, applied, restored, elections, suspensions, foreign_requests;
 };
 
 /* Allocates sim->machines and the reference, and listens to the nodes. */

@@ -20,6 +20,7 @@ add_executable(sim
     pool.c
     process.c
     read_poller.c
+    reads.c
     selftest_disk.c
     selftest_network.c
     slow_disks.c
@@ -63,6 +64,7 @@ target_link_options(sim PRIVATE ${RAFT_WRAPS}) # as in rosterd
 set_target_properties(sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/..)
 add_test(NAME sim.smoke COMMAND sim 1 10 --workload smoke --twice)
 add_test(NAME sim.slow_disks COMMAND sim 1 6 --workload slow_disks)
+add_test(NAME sim.reads COMMAND sim 1 12 --workload reads)
 add_test(NAME sim.slow_links COMMAND sim 1 12 --workload slow_links)
 add_test(NAME sim.disk COMMAND sim 1 3 --workload disk)
 add_test(NAME sim.network COMMAND sim 1 20 --workload network)

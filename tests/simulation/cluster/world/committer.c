@@ -10,6 +10,7 @@
 static struct {
     int coordinator;
     int64_t offset;
+    int64_t acknowledged;
 } client;
 
 void committer_start(void)
@@ -17,11 +18,17 @@ void committer_start(void)
     blocking_client_create_topic(0);
     client.coordinator = blocking_client_await_leader(1);
     client.offset = 0;
+    client.acknowledged = 0;
 }
 
 int committer_node(void)
 {
     return client.coordinator;
+}
+
+void committer_turn_to(int node)
+{
+    client.coordinator = node;
 }
 
 static int16_t commit(void)
@@ -45,7 +52,29 @@ static int16_t commit(void)
     blocking_client_request(client.coordinator, API_OffsetCommit, 2, &request, &arena, &response);
     int16_t error = response.topics[0].partitions[0].error_code;
     arena_close(&arena);
+    if (error == 0) {
+        client.acknowledged = client.offset;
+    }
     return error;
+}
+
+bool committer_fetch(int node)
+{
+    struct arena arena;
+    arena_init(&arena, BLOCKING_CLIENT_RESPONSE_BYTES_MAX);
+    struct offset_fetch_request request;
+    struct offset_fetch_response response;
+    codec_set_defaults(offset_fetch_request_schema(), &request);
+    request.group_id = span_from_cstr("group");
+    request.topics_count = -1; /* all */
+    blocking_client_request(node, API_OffsetFetch, 2, &request, &arena, &response);
+    bool has_offset = response.error_code == 0;
+    if (has_offset) {
+        int64_t offset = response.topics[0].partitions[0].committed_offset;
+        committer_expect_at_most("commits that a read has missed", client.acknowledged - offset, 0);
+    }
+    arena_close(&arena);
+    return has_offset;
 }
 
 /* Like librdkafka, the client asks only the node that it already talks to, as long as that runs. */

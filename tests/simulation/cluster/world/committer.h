@@ -15,6 +15,13 @@ void committer_start(void);
 /* The node that the client takes for the coordinator. */
 int committer_node(void);
 
+/* Makes the client ask this node next. */
+void committer_turn_to(int node);
+
+/* Asks [node] for the group's offset. Fails the run if that is not the last one that was
+ * acknowledged, or a later one. Returns false if the node has responded with an error. */
+bool committer_fetch(int node);
+
 /* Commits once in each interval. Returns the longest time without a successful commit, in ms. */
 int64_t committer_run(int64_t seconds);
 

@@ -29,6 +29,7 @@ struct workload {
 
 extern const struct workload workload_smoke;      /* smoke.c */
 extern const struct workload workload_slow_disks; /* slow_disks.c */
+extern const struct workload workload_reads;      /* reads.c */
 extern const struct workload workload_slow_links; /* slow_links.c */
 
 #endif
