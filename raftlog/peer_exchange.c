@@ -255,7 +255,7 @@ void raftlog_peer_exchange_on_hello(struct raftlog *log, const struct handshake_
     update_peer(log, peer, hello->join_state, hello->term, hello->last_index, hello->acked_index);
 }
 
-/* ---- Status, once a second ---- */
+/* ---- Status ---- */
 
 void raftlog_peer_exchange_fill_status(void *ctx, uint64_t peer_id, struct peer_status *status)
 {

@@ -1,5 +1,6 @@
-/* Control connections. Every node dials every other node and requests its status once a second, or
- * more often until libraft has started. It responds to requests on inbound connections. */
+/* Control connections. Every node dials every other node and requests its status once a second, and
+ * more often until libraft has started, or to confirm reads. It responds to requests on inbound
+ * connections. */
 #ifndef RAFTLOG_PEER_CONTROL_H
 #define RAFTLOG_PEER_CONTROL_H
 

@@ -1,4 +1,4 @@
-/* The status message, which peers exchange once a second on the control connection:
+/* The status message, which peers exchange at least once a second on the control connection:
  *
  * u32 length, u8 kind, u64 request number, u64 term, u64 last index, u64 acked index, u64 applied
  * batch index, i64 wall clock ms, u8 join state, u8 disk is low, u8 lacks descriptors, u8 MTU

@@ -19,7 +19,9 @@ void raftlog_confirmation_ask(struct raftlog *log)
 
 /* A node that has lost its disk may have voted in a later term, and forgotten it: R18 (lost
  * disks). */
-static bool has_vote(const struct raftlog *log, uint64_t id, const struct peer_status *response)
+static bool has_intact_disk(const struct raftlog *log,
+                            uint64_t id,
+                            const struct peer_status *response)
 {
     if (log->epoch.number > 0) {
         return config_epoch_has_voter(&log->epoch, id, response->disk);
@@ -34,7 +36,7 @@ void raftlog_confirmation_on_response(const struct raftlog *log,
     peer->answered_request = response->number;
     /* The term includes the configuration epoch. */
     bool is_of_term = response->term == log->raft.current_term;
-    if (is_of_term && has_vote(log, peer->id, response)) {
+    if (is_of_term && has_intact_disk(log, peer->id, response)) {
         peer->confirmed_request = response->number;
     }
 }

@@ -248,7 +248,8 @@ static void broadcast_commit(struct raftlog *log)
 
 /* ---- Reads ---- */
 
-/* A read must see the entry in flight, so a round begins only after that is applied. */
+/* A read must see the entry in flight, so a round begins only after that is applied. An overdue
+ * round yields to an entry, unless the disk has no room for one. */
 static bool wants_round(const struct raftlog *log)
 {
     const struct submission *submission = &log->submission;
@@ -277,7 +278,7 @@ static void advance_round(struct raftlog *log)
     }
 }
 
-static void end_round_if_confirmed(struct raftlog *log)
+void raftlog_submission_confirm(struct raftlog *log)
 {
     struct submission *submission = &log->submission;
     if (!raftlog_confirmation_has_majority(log) || !is_accepting(log)) {
@@ -294,7 +295,7 @@ static void end_round_if_confirmed(struct raftlog *log)
 
 /* ---- Each loop iteration ---- */
 
-static void advance(struct raftlog *log)
+void raftlog_submission_check(struct raftlog *log)
 {
     struct submission *submission = &log->submission;
     if (wants_round(log)) {
@@ -327,18 +328,11 @@ static void advance(struct raftlog *log)
     }
 }
 
-void raftlog_submission_check(struct raftlog *log)
-{
-    end_round_if_confirmed(log);
-    advance(log);
-}
-
-/* What timers have proposed must not wait for the next event. No callback runs here, since the
- * application may already have set its timers for this iteration. */
+/* What timers have proposed must not wait for the next event. */
 void raftlog_submission_prepare(struct raftlog *log)
 {
     if (log->submission.gathered == 0) {
-        advance(log);
+        raftlog_submission_check(log);
     }
 }
 

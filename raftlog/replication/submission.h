@@ -23,7 +23,7 @@ struct raftlog;
 
 struct submission {
     struct proposal_queue queue;
-    size_t needing_entry; /* how many at the front of the queue end with the last that is no read */
+    size_t needing_entry; /* the length of the queue up to its last proposal that is no read */
     struct confirmation round;
     size_t reads_in_round; /* how many at the front of the queue were there when the round began */
     struct raft_apply request;
@@ -40,6 +40,10 @@ struct submission {
 };
 
 void raftlog_submission_open(struct raftlog *log);
+
+/* Confirms the reads of a round that has its majority. Call it after the loop has waited for
+ * events, and before whatever waits for an empty queue. */
+void raftlog_submission_confirm(struct raftlog *log);
 
 /* Call in each loop iteration, before it waits for events and after that. */
 void raftlog_submission_prepare(struct raftlog *log);

@@ -56,6 +56,7 @@ static void on_check(uv_check_t *check)
         catch_up(log);
         peer_listener_poll(&log->listener);
         raftlog_epoch_switch_poll(log);
+        raftlog_submission_confirm(log);
         raftlog_epoch_close_poll(log);
         raftlog_leader_transfer_poll(log);
         raftlog_submission_check(log);

@@ -301,6 +301,7 @@ static void retry_orphans(struct coordinator *c)
 void coordinator_apply(struct coordinator *c, const struct applied *applied, int64_t now_ms)
 {
     c->now_ms = now_ms;
+    c->stamped_ms = now_ms;
 
     /* R10 (matching responses): proposal numbers restart in each term, so the number of an older
      * term's entry may belong to another request now. */
@@ -596,6 +597,7 @@ int coordinator_restore(struct coordinator *c, struct span snapshot)
 {
     ensure(c->role == ROLE_FOLLOWING);
     c->restores++;
+    c->stamped_ms = -1;
     return state_restore(c->state, snapshot);
 }
 

@@ -25,7 +25,8 @@
     .operation = ACL_##operation_, .resource = ACL_TOPIC, \
     .name_at = offsetof(struct body##_request, topic)
 
-/* The reads and the heartbeats. None of them takes the state's timestamp for the current time. */
+/* The reads and the heartbeats. Their handlers must not rely on the barrier to advance the state's
+ * timestamp. */
 #define READS_WITHOUT_ENTRY(key)                                                              \
     ((key) == (int)API_Heartbeat || (key) == (int)API_ConsumerGroupHeartbeat ||               \
      (key) == (int)API_OffsetFetch || (key) == (int)API_DescribeGroups ||                     \

@@ -22,7 +22,7 @@ mtype = {
     only_voters,
     /* An answer must have the leader's term. In the code: raftlog_confirmation_on_response(). */
     same_term,
-    /* A node that has lost its disk does not count. In the code: has_vote(). */
+    /* A node that has lost its disk does not count. In the code: has_intact_disk(). */
     intact_disk
 };
 
@@ -125,7 +125,7 @@ inline step_count(i) {
 }
 
 /* The leader confirms the read.
- * In the code: end_round_if_confirmed(). */
+ * In the code: raftlog_submission_confirm(). */
 inline step_confirm() {
     has_read && implies(rule(majority_answers), 1 + counted >= MAJORITY) ->
     property(no_stale_read, !is_read_stale);

@@ -49,9 +49,10 @@ struct coordinator {
     uint64_t term;      /* in which this node is LOADING or LEADING */
     enum role role;
     bool is_stopping;
-    bool is_alone;   /* no other node is registered: nodes_register() */
-    int64_t now_ms;  /* as of this input */
-    int64_t wall_ms; /* as of the last tick; -1: unreliable */
+    bool is_alone;      /* no other node is registered: nodes_register() */
+    int64_t now_ms;     /* as of this input */
+    int64_t stamped_ms; /* when the last entry was applied; -1: it came in a snapshot */
+    int64_t wall_ms;    /* as of the last tick; -1: unreliable */
 
     struct state *state; /* read-only for handlers */
     uint64_t restores;   /* how often a snapshot has replaced it */

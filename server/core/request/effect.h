@@ -55,11 +55,11 @@ void effects_close(struct effects *effects);
 void effects_response(struct effects *effects, struct request *req, const void *response);
 void effects_build_response(struct effects *effects, struct request *req);
 /* Copies [records]. */
-void effects_propose_read(struct effects *effects, uint64_t number);
 void effects_propose(struct effects *effects,
                      uint64_t number,
                      struct span records,
                      int32_t linger_ms);
+void effects_propose_read(struct effects *effects, uint64_t number);
 struct job;
 void effects_compute(struct effects *effects, struct job *job);
 /* The caller must escape client-supplied strings with effect_text(). */

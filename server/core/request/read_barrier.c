@@ -118,9 +118,12 @@ static bool needs_entry(const struct coordinator *c, const struct request *req)
 
 void read_barrier_then(struct coordinator *c, struct request *req, request_fn *next)
 {
-    struct proposal *proposal = needs_entry(c, req)
-                                    ? proposal_submit_span(c, req, SPAN_EMPTY, confirmed)
-                                    : proposal_submit_read(c, req, confirmed);
+    struct proposal *proposal;
+    if (needs_entry(c, req)) {
+        proposal = proposal_submit_span(c, req, SPAN_EMPTY, confirmed);
+    } else {
+        proposal = proposal_submit_read(c, req, confirmed);
+    }
     proposal->next_step = next;
 }
 

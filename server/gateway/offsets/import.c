@@ -1,11 +1,13 @@
 /* Imports a group's offsets from Kafka: R28 (import). An import may span many log entries. Only
  * the last marks the group as imported, so after a failover the next leader starts again. */
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/gateway/offsets/kafka_group.h"
 #include "server/gateway/offsets/ledger.h"
+#include "server/system/clock.h"
 
 /* An unchanged offset younger than this is not written again. An older one might expire before the
  * read is served. */
@@ -111,7 +113,8 @@ static bool is_up_to_date(const struct sync_task *task, const struct kafka_group
     if (row == NULL || offset_row_authority(row) != AUTHORITY_ROSTER) {
         return false;
     }
-    int64_t now_ms = state_totals(offset_sync_state(task->sync))->stamp_ms;
+    /* Reads do not advance the state's timestamp. */
+    int64_t now_ms = max(state_totals(offset_sync_state(task->sync))->stamp_ms, clock_wall_ms());
     return kafka_group_offset_matches(offset) && now_ms - offset_row_commit_ms(row) < RECENT_MS;
 }
 

@@ -47,8 +47,10 @@ TestSuite(confirmation, .init = set_up, .fini = tear_down);
 /* Two loop iterations, since a submission first waits for more proposals. */
 static void run(void)
 {
-    raftlog_submission_check(&log_);
-    raftlog_submission_check(&log_);
+    for (int i = 0; i < 2; i++) {
+        raftlog_submission_confirm(&log_);
+        raftlog_submission_check(&log_);
+    }
 }
 
 static void read_now(void)

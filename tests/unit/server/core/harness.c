@@ -17,7 +17,7 @@ static void propose(struct harness *harness, const struct effect *effect)
         ensure(harness->waiting != NULL);
     }
     struct harness_entry *entry = &harness->waiting[harness->waiting_count++];
-    *entry = (struct harness_entry){.number = effect->number};
+    *entry = (struct harness_entry){.number = effect->number, .is_read = effect->is_read};
     buf_append(&entry->records, effect->records.data, effect->records.len);
 }
 
@@ -101,6 +101,11 @@ void harness_commit_round(struct harness *harness)
 {
     size_t count = harness->waiting_count;
     for (size_t i = 0; i < count; i++) {
+        if (harness->waiting[i].is_read) {
+            coordinator_confirmed(harness->core, harness->waiting[i].number, harness->now_ms);
+            harness_drain(harness);
+            continue;
+        }
         struct buf records = harness->waiting[i].records;
         struct applied applied = {
             .index = ++harness->index,

@@ -10,6 +10,7 @@
 
 struct harness_entry {
     uint64_t number;
+    bool is_read; /* it is confirmed without an entry */
     struct buf records;
 };
 

@@ -89,8 +89,8 @@ bool placement_is_pinned(const struct group *group,
 
 /* ---- Plans ---- */
 
-/* Plans follow a write, so the last entry's timestamp is the wall clock. The deadline may come from
- * another node's clock, so the wait is capped at the delay. */
+/* A new leader plans without a write, so the last entry's timestamp may be old. The deadline may
+ * come from another node's clock, so the wait is capped at the delay. */
 static int64_t drain_ms_of(const struct coordinator *c,
                            const struct group *group,
                            const struct member *member)
@@ -99,7 +99,8 @@ static int64_t drain_ms_of(const struct coordinator *c,
     if (drain == NULL) {
         return PLAN_NEVER;
     }
-    int64_t wall_ms = state_totals(c->state)->stamp_ms;
+    int64_t stamp_age_ms = c->stamped_ms < 0 ? 0 : c->now_ms - c->stamped_ms;
+    int64_t wall_ms = max(state_totals(c->state)->stamp_ms + stamp_age_ms, c->wall_ms);
     int64_t left_ms = drain->value < wall_ms ? 0 : drain->value - wall_ms;
     return c->now_ms + min(left_ms, delay_of(group));
 }

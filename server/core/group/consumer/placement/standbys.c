@@ -38,11 +38,14 @@ static void store(struct range_set *stored, struct range_set set)
     *stored = (struct range_set){.ranges = copy, .count = set.count};
 }
 
-/* Each leader begins with an entry of its own, so its versions are above those of earlier ones. */
+/* Each leader has an entry of its own before it sends a version, so its versions are above those of
+ * earlier ones. That entry may be the barrier of the present heartbeat. */
 static void raise_version(const struct coordinator *c, struct standby_session *standby)
 {
     constexpr int64_t VERSIONS_PER_ENTRY = 1024;
-    int64_t lowest = (int64_t)state_totals(c->state)->index * VERSIONS_PER_ENTRY;
+    bool awaits_first_entry = c->applied_entry == 0;
+    uint64_t index = state_totals(c->state)->index + (awaits_first_entry ? 1 : 0);
+    int64_t lowest = (int64_t)index * VERSIONS_PER_ENTRY;
     standby->version = max(max(standby->version, STANDBYS_FIRST_VERSION) + 1, lowest);
 }
 

@@ -154,8 +154,6 @@ Test(placement, a_drain_waits_for_a_spare_until_its_deadline_under_any_leader)
     fixture_add_workers(1, 1);
     expect("4 0 4 4");
     fixture_work(DELAY_MS - 20000);
-    fixture_set(GROUP_SETTING_CRASH_BACKOFF,
-                0); /* like a new leader's first entry, it has a time */
     fail_over();
     expect("4 0 4 4");
     cr_assert(fixture.workers[B].is_drained && !fixture.workers[A].is_drained);

@@ -158,6 +158,19 @@ Test(standbys, a_failover_reloads_none_and_heartbeats_then_carry_none)
     cr_assert_eq(service.counts.cold_starts, 0);
 }
 
+Test(standbys, a_new_leader_repeats_no_version_that_the_last_entry_has_given)
+{
+    begin(60, 3);
+    fixture_set(GROUP_SETTING_STANDBY_REFRESH_MS, 123000);
+    service_settle();
+    int64_t version = service.workers[A].standby_version;
+    service_fail_over();
+    service_heartbeat(A);
+    cr_assert_gt(service.workers[A].standby_version, version);
+    service_settle();
+    cr_assert_eq(service.counts.loads + service.counts.discards, 0);
+}
+
 Test(standbys, a_worker_that_dies_with_the_leader_is_taken_over_warm)
 {
     begin(300, 6);
