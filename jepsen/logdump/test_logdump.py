@@ -97,7 +97,7 @@ class Logdump(base.ClusterTest):
                 self.assertEqual(client.commit("g", {("jobs", 0): offset}), {("jobs", 0): 0})
             self.assertEqual(client.commit("gone", {("jobs", 3): 3}), {("jobs", 3): 0})
             self.assertEqual(client.delete_groups(["gone"]), {"gone": 0})
-            self.assertEqual(client.fetch("g")[0], 0)  # a read's marker
+            self.assertNotEqual(client.delete_groups(["gone"]), {"gone": 0})  # an empty proposal
         final_states = self.kill_all(cluster)
         before = {i: digest(self.data(cluster, i)) for i in cluster.ids}
         dumps = {i: dump_lines(self.data(cluster, i), "--state") for i in cluster.ids}
