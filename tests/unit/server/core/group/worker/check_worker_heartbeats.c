@@ -148,12 +148,12 @@ static void check_idle(int count)
     uint64_t index = harness.index, allocations = allocations_made();
     clock_t began = clock();
     idle_round();
-    /* All share one read barrier. It allocates a proposal, and at most one list of requests. */
-    ensure(harness.index == index + 1 && allocations_made() <= allocations + 2);
+    /* All share one read barrier, which needs no entry. It allocates a proposal, and at most one
+     * list of requests. */
+    ensure(harness.index == index && allocations_made() <= allocations + 2);
     printf("an idle heartbeat of %d workers: %.2f us\n", count, ms_since(began) * 1000 / count);
 
-    /* One leaves. That takes its removal and a target, and no record of any other. The target
-     * confirms the first round, and the second needs a barrier. */
+    /* One leaves. That takes its removal and a target, and no record of any other. */
     index = harness.index;
     struct worker *last = &workers[--workers_count];
     struct worker_leave_request leave = {.group_id = SPAN_LITERAL("g"),
@@ -161,7 +161,7 @@ static void check_idle(int count)
     send_request(last, WORKER_REQUEST_WorkerLeave, &leave);
     idle_round();
     idle_round();
-    ensure(harness.index == index + 3);
+    ensure(harness.index == index + 2);
     workers_count++;
     end();
 }
