@@ -17,7 +17,7 @@ class Plans(unittest.TestCase):
         self.assertEqual({edit.bug for edit in edits.load()}, {*bugs.BUGS, *rules.RULES})
 
     def test_each_rule_is_disabled(self):
-        all_rules = {f"R{number}" for number in range(1, 36)}
+        all_rules = {f"R{number}" for number in (*range(1, 36), 37)}
         self.assertEqual({part.rule for part in rules.RULES.values()}, all_rules)
         for bug, part in rules.RULES.items():
             self.assertEqual(part.rule, f"R{bug // 10 % 100}")

@@ -56,11 +56,17 @@ Test(lease, ends_before_the_lease_however_short_it_is)
     }
 }
 
+static void ignore_update(struct work_task *task)
+{
+    (void)task;
+}
+
 /* The shim has sent SIGTERM, and the worker reads a response before it looks at its tasks. */
 Test(lease, a_late_renewal_does_not_take_a_stop_back)
 {
     enum { DAY_MS = 86400000 };
-    static struct worker worker;
+    static const struct runner runner = {.update = ignore_update};
+    static struct worker worker = {.runner = &runner};
     struct work_task task = {.worker = &worker, .state = TASK_RUNNING};
     int64_t now_ms = clock_boottime_ms();
     worker.tasks = &task;
