@@ -1,4 +1,5 @@
-/* Confirms that this node still leads, without a log entry: R37 (confirmed reads).
+/* Confirms that this node still leads, without a log entry: R37 (confirmed reads). This is the
+ * confirmation of ReadIndex (Raft thesis, section 6.4).
  *
  * A *round* asks the other voters for their status (peer_control.h). It ends when a majority has
  * answered a request of this round with the leader's term. No node had then won a later term when

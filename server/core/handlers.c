@@ -25,20 +25,14 @@
     .operation = ACL_##operation_, .resource = ACL_TOPIC, \
     .name_at = offsetof(struct body##_request, topic)
 
-/* The reads and the heartbeats. Their handlers must not rely on the barrier to advance the state's
- * timestamp. */
-#define READS_WITHOUT_ENTRY(key)                                                              \
-    ((key) == (int)API_Heartbeat || (key) == (int)API_ConsumerGroupHeartbeat ||               \
-     (key) == (int)API_OffsetFetch || (key) == (int)API_DescribeGroups ||                     \
-     (key) == (int)API_ConsumerGroupDescribe || (key) == (int)API_ListGroups ||               \
-     (key) == (int)WORKER_REQUEST_WorkerHeartbeat || (key) == (int)REQUEST_READ ||            \
-     (key) == (int)SHARD_REQUEST_ShardDescribe || (key) == (int)SHARD_REQUEST_ShardHolders || \
-     (key) == (int)SHARD_REQUEST_GroupSeekStatus)
+/* Values of the column [barrier]. */
+#define BY_ROUND true
+#define BY_ENTRY false
 
 const struct request_handler *handlers_find(int16_t api_key)
 {
     switch (api_key) {
-#define REQUEST(key, name, target_, loading_, timeout_, permission_)                   \
+#define REQUEST(key, name, target_, loading_, timeout_, barrier, permission_)          \
     case key: {                                                                        \
         static const struct request_handler handler = {                                \
             .handle = IMPORT_CHECK_APPLIES(key) ? import_check_handle : name##_handle, \
@@ -47,7 +41,7 @@ const struct request_handler *handlers_find(int16_t api_key)
             .target = SENT_TO_##target_,                                               \
             .loading = KAFKA_##loading_,                                               \
             .timeout = KAFKA_##timeout_,                                               \
-            .reads_without_entry = READS_WITHOUT_ENTRY(key),                           \
+            .reads_without_entry = BY_##barrier,                                       \
             .permission = {permission_},                                               \
         };                                                                             \
         return &handler;                                                               \

@@ -149,7 +149,7 @@ struct request_handler {
     enum request_target target;
     int16_t loading;
     int16_t timeout;
-    bool reads_without_entry; /* see read_barrier.h */
+    bool reads_without_entry; /* its barrier is a ROUND */
     struct request_permission permission;
 };
 
