@@ -160,6 +160,7 @@ add_library(core STATIC
     group/worker/worker_requests.c
     group/worker/worker_response.c
     group/worker/worker_standby.c
+    group/worker/worker_successors.c
     offsets/commit_check.c
     offsets/commit_faults.c
     offsets/commit_records.c

@@ -495,6 +495,38 @@ def early(harness):
 
 
 @scenario
+def unasked(harness):
+    """No leader responds after SIGTERM. The work stops all the same, long before the pause."""
+
+    def ignore_leaving(call):
+        return no_leader(call) if call.heartbeat.get("leaving") else call.forward()
+
+    (harness.folder / "resume").touch()
+    a = harness.worker(ignore_leaving).start("careless").await_shards(4)
+    a.signal(signal.SIGTERM)
+    harness.wait(lambda: have_all_stopped(harness), "leave", "the work of A is asked to stop")
+    a.proxy.intercept = Request.forward
+    a.await_end("leave")
+
+
+@scenario
+def obedient(harness):
+    """Work finishes after SIGTERM, before the leader has asked for its shard. It is read on."""
+
+    def end_work_in_flight(call):
+        if call.heartbeat.get("leaving"):
+            for name in NAMES:
+                (harness.folder / f"{name}.end").touch()
+            time.sleep(0.1)
+        return call.forward()
+
+    a = harness.worker(end_work_in_flight).start("stream").await_shards(4)
+    a.stop()
+    if any(a.sent("finished")):
+        raise Violation("finish", "A has sent a finish that its work made during the shutdown.")
+
+
+@scenario
 def listing(harness):
     """A worker syncs a stream's listing, which is unsorted, then invalid, then incomplete."""
     path, reads, lists = f"/v1/topics/{STREAM}/shards", [], []

@@ -12,10 +12,10 @@ func (m *member) isInAssignment(s *ownedShard) bool {
 	return m.lastResponse.Shards[s.id].OwnerEpoch == s.ownerEpoch
 }
 
-// isAssigned reports whether the shard stays here. That of a leaving member does not, even if the
-// cluster keeps it in the assignment for the next worker of this name.
+// isAssigned reports whether the shard stays here. That of a member that has given up does not,
+// even if the cluster keeps it in the assignment for the next worker of this name.
 func (m *member) isAssigned(s *ownedShard) bool {
-	return m.isInAssignment(s) && !m.isLeaving()
+	return m.isInAssignment(s) && !m.hasGivenUp()
 }
 
 func (m *member) requestStops() {
@@ -118,6 +118,7 @@ func (m *member) run(s *ownedShard) {
 }
 
 func (m *member) onWorkDone(s *ownedShard, err error) {
+	s.work.stopIfLeaving()
 	wasMine := s.work.IsMine() // It also ends the context if that is due, which the next check needs.
 	failure := err
 	if !wasMine && isInterruption(s.work.ctx, err) {

@@ -41,6 +41,14 @@ func (h *handle) stopIfDue() {
 	}
 }
 
+// stopIfLeaving makes work that ends in a shutdown count as told to stop. It may have obeyed the
+// application's own signal before the leader has asked for its shard. It does not need the lock.
+func (h *handle) stopIfLeaving() {
+	if h.member.isLeaving() {
+		h.stop()
+	}
+}
+
 // isMine does not wait for the member to notice a pause or a shutdown, which it may do late.
 func (h *handle) isMine() bool {
 	h.stopIfDue()
@@ -144,6 +152,7 @@ func (h *handle) Flush(ctx context.Context) error {
 }
 
 func (h *handle) Finish() {
+	h.stopIfLeaving()
 	h.member.Lock()
 	if h.isMine() {
 		h.isFinished = true

@@ -19,6 +19,9 @@ const (
 
 	// The cluster gives a leaving member this long, unless it has a ReleaseTimeout.
 	defaultLeaveTimeout = time.Minute
+
+	// How long the work of a leaving member goes on while no leader asks for its shards.
+	releaseWait = 250 * time.Millisecond
 )
 
 // member is one membership of a worker, from joining to leaving. It implements the client rules in
@@ -39,6 +42,7 @@ type member struct {
 	isDraining bool
 	hasJoined  bool // as this member or an earlier one
 	hasLeader  bool
+	hasWaited  bool // It leaves, and no longer waits for the leader to ask for its shards.
 
 	leaveDeadline time.Duration // when a member with a RestartTimeout gives up on its work
 
@@ -217,14 +221,25 @@ func (m *member) warnUnlessMoving(heldAtDrain int) {
 	}
 }
 
-// beginHandover runs when the member begins to leave.
+// beginHandover runs when the member begins to leave. The work goes on until the leader asks for
+// its shard, since only then can another member take over.
 func (m *member) beginHandover() {
 	m.Lock()
 	defer m.Unlock()
 	// Such a member never tells the cluster that it leaves, so it must time its work out itself.
 	if m.RestartTimeout != 0 {
 		m.leaveDeadline = now() + m.leaveTimeout()
+	} else {
+		time.AfterFunc(releaseWait, m.endReleaseWait)
 	}
+	m.requestStops()
+	m.wakeup()
+}
+
+func (m *member) endReleaseWait() {
+	m.Lock()
+	defer m.Unlock()
+	m.hasWaited = true
 	m.requestStops()
 	m.wakeup()
 }
@@ -238,6 +253,7 @@ func (m *member) leaveTimeout() time.Duration {
 
 func (m *member) stopAllWork() {
 	m.leave()
+	m.hasWaited = true
 	m.lease.stopAt = 0   // No heartbeat is sent during this wait, so Flush must not wait for one.
 	m.hasContact = false // The lease is given up, which is no loss of contact.
 	m.enforceLeases()
@@ -248,9 +264,15 @@ func (m *member) stopAllWork() {
 
 func (m *member) isLeaving() bool { return m.ctx.Err() != nil }
 
+// hasGivenUp reports whether the member leaves, and keeps no shard even if that is still assigned.
+func (m *member) hasGivenUp() bool {
+	return m.isLeaving() && (m.hasWaited || m.RestartTimeout != 0)
+}
+
 func (m *member) isDone() bool {
 	if m.lease.hasEnded() {
 		return m.isLeaving() || m.isDraining // There is nothing left to hand over.
 	}
-	return m.isLeaving() && len(m.shards) == 0
+	// A release hands a shard over sooner than the deletion of the member.
+	return m.isLeaving() && len(m.shards) == 0 && len(m.lastResponse.Release) == 0
 }

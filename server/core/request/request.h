@@ -52,6 +52,7 @@ struct request_join {
 
 /* For the heartbeats of consumers and workers (group/consumer/member/). */
 struct request_heartbeat {
+    int32_t other_steps;         /* the records of other workers that follow its own in the batch */
     struct range_set *report;    /* cache of consumer_report_of(); NULL: not computed yet */
     struct long_poll *long_poll; /* of a worker heartbeat; else NULL */
     bool skips_long_poll;        /* see coordinator_end_long_poll() */

@@ -516,6 +516,11 @@ void assignment_apply(struct worker *worker, json_t *response)
 
 /* ---- Leaving ---- */
 
+bool assignment_is_asked_to_release(const struct work_task *task)
+{
+    return task->kind == TASK_WORK && !is_assigned(task);
+}
+
 bool assignment_ack_final(struct worker *worker)
 {
     bool is_complete = true;

@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 
+struct work_task;
 struct worker;
 
 /* Limits of one heartbeat. The remaining shards go into the next one. */
@@ -27,6 +28,9 @@ void assignment_report(struct worker *worker, json_t *heartbeat);
 /* Applies the successful response to the heartbeat of the last assignment_report(). The tasks that
  * it covers get the member's lease, which must already be that of this response. */
 void assignment_apply(struct worker *worker, json_t *response);
+
+/* Whether the task's shard has left the assignment, so that the leader waits for its release. */
+bool assignment_is_asked_to_release(const struct work_task *task);
 
 /* Acknowledges a heartbeat of a fenced member: its offsets are stored despite the 410. Returns
  * false if offsets remain for which it had no room. */

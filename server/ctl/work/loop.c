@@ -200,6 +200,19 @@ static int64_t tick_drain(struct worker *worker, int64_t now_ms)
     return min(worker->drain_end_ms, worker->lease.kill_at_ms);
 }
 
+/* Ends the shutdown's wait for the leader to ask for the shards, and returns its deadline. */
+static int64_t tick_leave(struct worker *worker, int64_t now_ms)
+{
+    if (worker->give_up_at_ms == 0) {
+        return INT64_MAX;
+    }
+    if (now_ms < worker->give_up_at_ms) {
+        return worker->give_up_at_ms;
+    }
+    worker_give_up(worker);
+    return INT64_MAX;
+}
+
 /* Ends the shutdown's wait for cron runs, and returns its deadline. */
 static int64_t tick_runs(struct worker *worker, int64_t now_ms)
 {
@@ -262,7 +275,8 @@ static int64_t tick_watchdog(struct worker *worker, int64_t now_ms)
 typedef int64_t loop_step(struct worker *worker, int64_t now_ms);
 static loop_step *const steps[] = {
     end_orphans,         /* may end a command, whose task then sees that */
-    tick_drain,          /* may begin the shutdown, which stops the tasks */
+    tick_drain,          /* may begin the shutdown */
+    tick_leave,          /* may stop the tasks */
     tick_runs,           /* may stop them too */
     copies_tick,         /* may add tasks */
     tick_tasks,          /* before the heartbeat, which carries their reports */

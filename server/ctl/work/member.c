@@ -381,6 +381,7 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
     /* "leaving" would give away the shards that --restart-timeout is to reserve. */
     json_object_set_new(body, "leaving",
                         json_boolean(worker->is_stopping && options->restart_timeout_ms == 0));
+    member->is_stopping = worker->is_stopping;
     member->is_draining = worker->drain_end_ms != 0;
     if (member->is_draining) {
         json_object_set_new(body, "draining", json_true());
@@ -407,7 +408,9 @@ static bool can_leave(const struct worker *worker)
         /* Leaving frees the shards at once, so nothing may run. A fenced member saves its offsets
          * in a last step of its own: see member_tick(). */
         bool awaits_commit = task_is_unsaved(task) && !is_fenced;
-        if (!task_is_over(task) || awaits_commit) {
+        /* A release hands a shard over sooner than the DELETE. */
+        bool owes_release = assignment_is_asked_to_release(task) && !is_fenced;
+        if (!task_is_over(task) || awaits_commit || owes_release) {
             return false;
         }
     }
@@ -425,8 +428,9 @@ int64_t member_tick(struct worker *worker, int64_t now_ms)
     }
     bool leaves = can_leave(worker);
     bool begins_drain = worker->drain_end_ms != 0 && !member->is_draining;
+    bool begins_leave = worker->give_up_at_ms != 0 && !member->is_stopping;
     enum assignment_urgency urgency = ASSIGNMENT_URGENT;
-    if (!leaves && !begins_drain) {
+    if (!leaves && !begins_drain && !begins_leave) {
         urgency = assignment_urgency(worker);
     }
 

@@ -268,7 +268,8 @@ static void check_input(struct worker *worker, int64_t now_ms)
         process->end_by_ms = min(process->end_by_ms, now_ms + LOST_INPUT_MS);
     }
     if (worker->is_stopping) {
-        process->end_by_ms = min(process->end_by_ms, now_ms + worker->options.stop_timeout_ms);
+        int64_t stop_at_ms = max(now_ms, worker->give_up_at_ms);
+        process->end_by_ms = min(process->end_by_ms, stop_at_ms + worker->options.stop_timeout_ms);
         if (has_last_event(worker)) {
             process->is_input_ended = input_end(process->input);
         }

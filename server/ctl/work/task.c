@@ -404,7 +404,9 @@ static bool is_wanted(const struct work_task *task)
         return true;
     }
     bool finishes_cron_run = task->may_finish && task->has_run;
-    if (task->worker->is_stopping) {
+    bool is_working = task->kind == TASK_WORK && task->state == TASK_RUNNING;
+    bool awaits_leader = is_working && task->worker->give_up_at_ms != 0;
+    if (task->worker->is_stopping && !awaits_leader) {
         return finishes_cron_run;
     }
     return !task->is_revoked || finishes_cron_run;

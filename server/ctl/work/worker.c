@@ -6,6 +6,9 @@
 #include "server/system/clock.h"
 #include "server/system/log/log.h"
 
+/* How long the work of a leaving member goes on while no leader asks for its shards. */
+constexpr int64_t RELEASE_WAIT_MS = 250;
+
 void worker_forward(struct worker *worker, int fd, const char *shard, struct span line)
 {
     struct output *output = &worker->outputs[fd == STDOUT_FILENO ? WORKER_STDOUT : WORKER_STDERR];
@@ -50,8 +53,14 @@ void worker_shutdown(struct worker *worker, int status, const char *reason)
         if (!task->is_revoked) {
             task->may_finish = task->has_run;
         }
-        /* Unless they are to be reserved, each shard moves on as soon as its command has ended. */
-        task->is_revoked |= worker->options.restart_timeout_ms == 0;
+    }
+
+    const struct options *options = &worker->options;
+    /* No leader asks for shards that are to be reserved, and a cron run ends by itself. */
+    if (options->restart_timeout_ms == 0 && options->schedule == NULL) {
+        worker->give_up_at_ms = clock_boottime_ms() + RELEASE_WAIT_MS;
+    } else {
+        worker_give_up(worker);
     }
 
     if (!worker_awaits_runs(worker)) {
@@ -59,7 +68,6 @@ void worker_shutdown(struct worker *worker, int status, const char *reason)
         return;
     }
 
-    const struct options *options = &worker->options;
     int64_t timeout_ms = options->run_timeout_ms; /* each run enforces that by itself */
     worker->runs_deadline_ms = INT64_MAX;
     worker->stop_deadline_ms = INT64_MAX;
@@ -69,6 +77,15 @@ void worker_shutdown(struct worker *worker, int status, const char *reason)
     }
     log_event(LOG_LEVEL_INFO, "awaiting_runs group=%s timeout_ms=%lld", options->group,
               (long long)timeout_ms);
+}
+
+void worker_give_up(struct worker *worker)
+{
+    worker->give_up_at_ms = 0;
+    for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
+        /* Unless they are to be reserved, each shard moves on as soon as its command has ended. */
+        task->is_revoked |= worker->options.restart_timeout_ms == 0;
+    }
 }
 
 bool worker_awaits_runs(const struct worker *worker)

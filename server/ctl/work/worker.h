@@ -69,6 +69,7 @@ struct worker {
     int64_t stall_threshold_ms; /* the group's threshold; 0: disabled */
     int64_t text_max_bytes;     /* the cluster's limit for an offset's metadata */
     int64_t drain_end_ms;       /* when a drain turns into the shutdown; 0: no drain */
+    int64_t give_up_at_ms;      /* until when work awaits the leader's request; 0: it does not */
     int64_t runs_deadline_ms;   /* until when the shutdown waits for cron runs; 0: it does not */
     int64_t stop_deadline_ms;   /* shutdown deadline */
     int64_t signalled_at_ms;    /* time of the last signal that had an effect; 0: there was none */
@@ -94,8 +95,12 @@ void worker_renew(struct worker *worker, int64_t sent_ms, int64_t valid_ms);
 void worker_drain(struct worker *worker, const char *reason);
 
 /* Begins a graceful shutdown that ends with the exit status [status]. It first waits for the cron
- * runs in progress, since nobody might repeat them. */
+ * runs in progress, since nobody might repeat them. Other work goes on until the leader asks for
+ * its shard, since only then can another member take over. */
 void worker_shutdown(struct worker *worker, int status, const char *reason);
+
+/* Revokes all tasks of a worker that shuts down, whether or not the leader has asked for that. */
+void worker_give_up(struct worker *worker);
 
 /* Whether the shutdown is waiting for a cron run that has not been told to stop. */
 bool worker_awaits_runs(const struct worker *worker);

@@ -104,6 +104,7 @@ class Execution {
     } catch (thrown) {
       error = toError(thrown);
     }
+    shard.stopIfLeaving(run);
     this.#recordOutcome(run, error);
 
     run.end();

@@ -25,6 +25,7 @@ const { Watchdog } = require('./watchdog');
 const MIN_TIMEOUT_MS = 1000;
 const DRAIN_WARNING_MS = 5000; // A drain in which no shard has begun to move then gets a warning.
 const DEFAULT_LEAVE_TIMEOUT_MS = 60000; // as the cluster's, for a member that sends `leaving`
+const RELEASE_WAIT_MS = 250; // how long a leaving member works on while no leader asks for its shards
 const ABANDONED = Object.freeze({ status: 503 }); // a long poll that wakeup() has ended
 
 // It emits 'change' after a response or a pause, and 'idle' when the last work or hold has ended.
@@ -51,10 +52,12 @@ class Member extends EventEmitter {
   #hasLeader = false;
   #isUrgent = false; // The next heartbeat must not wait.
   #leavesWithShards = false;
+  #hasGivenUp = false; // It leaves, and stops its work whether or not the leader has asked for that.
   #hasLeaveTimedOut = false;
   #abandonLongPoll;
   #pauseTimer;
   #leaveTimer;
+  #releaseTimer;
   #drainTimers = [];
 
   constructor(transport, options, events, detachedChildren) {
@@ -108,10 +111,10 @@ class Member extends EventEmitter {
     return this.lease.permitsWork() ? 'active' : 'paused';
   }
 
-  // The shards that this member is to keep. One that leaves keeps none, even if the cluster
+  // The shards that this member is to keep. One that has given up keeps none, even if the cluster
   // reserves them for its restart.
   assignment() {
-    return this.isLeaving ? {} : this.latest.shards;
+    return this.#hasGivenUp ? {} : this.latest.shards;
   }
 
   gauges() {
@@ -214,7 +217,9 @@ class Member extends EventEmitter {
     if (this.lease.hasEnded()) {
       return this.isLeaving || this.isDraining; // There is nothing left to hand over.
     }
-    return this.isLeaving && this.shards.size === 0;
+    // A release hands a shard over sooner than the deletion of the member.
+    const owesRelease = Object.keys(this.latest.release).length > 0;
+    return this.isLeaving && this.shards.size === 0 && !owesRelease;
   }
 
   #warnUnlessMoving(heldAtDrain, timeoutMs) {
@@ -241,7 +246,17 @@ class Member extends EventEmitter {
       const timeoutMs = this.options.releaseTimeoutMs ?? DEFAULT_LEAVE_TIMEOUT_MS;
       const delayMs = Math.min(timeoutMs, MAX_TIMER_MS);
       this.#leaveTimer = setTimeout(() => this.#onLeaveTimeout(timeoutMs), delayMs).unref();
+      this.#giveUp();
+      return;
     }
+    // The work goes on until the leader asks for its shard, since only then can another take over.
+    this.#releaseTimer = setTimeout(() => this.#giveUp(), RELEASE_WAIT_MS);
+    this.wakeup();
+  }
+
+  #giveUp() {
+    clearTimeout(this.#releaseTimer);
+    this.#hasGivenUp = true;
     this.#stopAll();
     this.wakeup();
   }
@@ -264,6 +279,7 @@ class Member extends EventEmitter {
   // holds must have ended, and their last offsets must have been sent, before that.
   async #close() {
     this.#leave();
+    this.#giveUp();
     clearTimeout(this.#leaveTimer);
     this.#pause(); // No heartbeat is sent during this wait, so flush() must not wait for one.
     while (!this.deadlines.isEmpty()) {
@@ -388,9 +404,9 @@ class Member extends EventEmitter {
       this.warmup.update({}, {}, new Set());
     } else {
       this.warmup.update(prepare, this.assignment(), this.standby.listed);
+      this.#addNewShards();
+      this.execution.startIdleShards();
     }
-    this.#addNewShards();
-    this.execution.startIdleShards();
     this.standby.startLoads(response);
     this.deadlines.enforce(); // The watchdog has only been told the first shard that has started.
     this.emit('change');

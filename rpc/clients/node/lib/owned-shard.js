@@ -67,6 +67,14 @@ class OwnedShard {
     }
   }
 
+  // Makes work that ends in a shutdown count as told to stop. It may have obeyed the application's
+  // own signal before the leader has asked for its shard.
+  stopIfLeaving(run) {
+    if (this.#member.isLeaving) {
+      run.stop();
+    }
+  }
+
   save(run, offset, options) {
     const member = this.#member;
     const next = checkSave(offset, options, member.textMaxBytes);
@@ -118,6 +126,7 @@ class OwnedShard {
 
   // Work that must stop leaves its loop just like work that has read everything.
   finish(run) {
+    this.stopIfLeaving(run);
     if (run.mayContinue()) {
       this.isFinished = true;
       run.hasFinished = true;

@@ -74,6 +74,7 @@ class Handle(BaseShard):
         self.note_call()
         # With the lock, a new lease is not seen before the stop() for the pause that it ends.
         with self.member.lock:
+            self.stop_if_leaving()
             if self.may_run():
                 self.shard.is_finished = True
                 self.stop()
@@ -95,6 +96,15 @@ class Handle(BaseShard):
         self.shard.time_lag_ms = checked_time_lag_ms(seconds)
 
     # ---- For the library ----
+
+    def stop_if_leaving(self) -> None:
+        """Makes work that ends in a shutdown count as told to stop.
+
+        It may have obeyed the application's own signal before the leader has asked for its shard.
+        """
+        if self.member.is_leaving:
+            with self.member.turn(), self.member.lock:
+                self.stop()
 
     def _last_saved(self) -> Position:
         return self.shard.position

@@ -41,6 +41,7 @@ MAX_BACKOFF_S = 10  # The back-off doubles with each consecutive failure of the 
 RESTART_MARGIN_S = 0.01  # A long poll ends this long after a back-off, and never before it.
 TOKEN_WAIT_S = 0.05  # If the token provider takes longer, a heartbeat uses the previous token.
 MAX_START_S = 1  # the longest time to start threads between two heartbeats
+RELEASE_WAIT_S = 0.25  # how long a leaving member works on while no leader asks for its shards
 DEFAULT_SHUTDOWN_MS = 60000  # as the cluster allows a worker that has sent `leaving`
 
 DENIED = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.MISDIRECTED_REQUEST)
@@ -123,6 +124,7 @@ class Member:
         self.busy: dict[str, OwnedShard] = {}  # the shards with such a call, or with a hold
         self.is_leaving = False
         self.leaving_since = 0.0
+        self.has_given_up = False  # It leaves, and keeps no shard even if that is still assigned.
         self.join_cancelled: Future[None] = Future()  # A join may wait for DNS for a long time.
         self.drain_s = 0.0
         self.drain_end = 0.0  # 0 unless it is draining
@@ -217,7 +219,7 @@ class Member:
             for shard in self.shards.values():
                 shard.lease = shard.lease.without_work()
                 shard.stop_all()
-            self.leave()
+            self.give_up()
             self.wake_flushes()
             self.changed.wait_for(lambda: not self.busy)
         self.has_ended.set()
@@ -274,7 +276,9 @@ class Member:
     def is_done(self) -> bool:
         if self.lease.has_expired():  # There is nothing left to hand over, even in a drain.
             return self.is_leaving or self.drain_end > 0
-        return self.is_leaving and not self.shards
+        # A release hands a shard over sooner than the DELETE. A program that exits sends none.
+        owes_release = bool(self.release) and not self.history.is_exiting
+        return self.is_leaving and not self.shards and not owes_release
 
     def drain(self, timeout_ms: int) -> None:
         """Keeps working until the shards have moved, the timeout, or the end of the lease."""
@@ -287,16 +291,32 @@ class Member:
                 self.leave()
 
     def leave(self) -> None:
+        """The work goes on until the leader asks for its shard, or the monitor gives up."""
         with self.lock:
             if not self.is_leaving:
                 self.leaving_since = now()
             self.is_leaving = True
             if not self.join_cancelled.done():
                 self.join_cancelled.set_result(None)
-            for shard in self.shards.values():
-                shard.revoke()
             self.warmup.update(announced={}, assigned={}, listed=())
             self.wakeup()
+            if self.config.restart_timeout_ms:  # It sends no `leaving`, so no leader will ask.
+                self.revoke_all()
+
+    def has_waited_for_release(self) -> bool:
+        is_waiting = self.is_leaving and not self.has_given_up
+        return is_waiting and now() >= self.leaving_since + RELEASE_WAIT_S
+
+    def give_up(self) -> None:
+        """Leaves, and stops all work at once."""
+        with self.lock:
+            self.leave()
+            self.revoke_all()
+
+    def revoke_all(self) -> None:
+        self.has_given_up = True
+        for shard in self.shards.values():
+            shard.revoke()
 
     # ---- Heartbeats ----
 
@@ -529,7 +549,7 @@ class Member:
         """Stops the work on shards that must go. Returns the epochs of those that it forgets."""
         done = {}
         for shard in list(self.shards.values()):
-            if self.is_assigned(shard) and not self.is_leaving:
+            if self.is_assigned(shard) and not self.has_given_up:
                 continue
             shard.revoke()
             # The work may have ended while this heartbeat was in flight.
@@ -605,6 +625,7 @@ class Member:
                 yield shard
 
     def work_ended(self, handle: Handle, error: BaseException | None) -> None:
+        handle.stop_if_leaving()
         is_interruption = is_shard_lost(error) or isinstance(error, asyncio.CancelledError)
         if is_interruption and self.was_told_to_stop(handle):
             log.info("the work on %s has stopped: %r", handle.id, error)

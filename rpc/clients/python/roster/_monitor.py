@@ -26,6 +26,7 @@ class Monitor:
         checks = (
             self.check_pause,
             self.check_drain,
+            self.check_leave,
             self.log_drain,
             self.check_leader,
             self.check_lease,
@@ -56,6 +57,10 @@ class Monitor:
         has_timed_out = 0 < self.member.drain_end <= now()
         if has_timed_out and not self.member.is_leaving:
             self.member.leave()
+
+    def check_leave(self) -> None:
+        if self.member.has_waited_for_release():
+            self.member.give_up()
 
     def log_drain(self) -> None:
         """Member.drain() cannot log, since it may run in a signal handler."""

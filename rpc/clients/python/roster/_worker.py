@@ -359,7 +359,7 @@ class Worker:
         """Like stop(), but without a drain. It also ends one that has begun."""
         if not self._warn_if_forked():
             self._stopping.set()
-            self._member.leave()
+            self._member.give_up()
 
     def _leave_at_exit(self) -> None:
         self._history.is_exiting = True

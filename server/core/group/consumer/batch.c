@@ -230,6 +230,16 @@ static bool admit(struct coordinator *c,
     return true;
 }
 
+static void add_session(struct group_runtime *runtime, struct member_session *session)
+{
+    struct consumer_batch *batch = &runtime->consumer->batch;
+    ensure(!batch_has_session(runtime, session));
+    session->consumer->batch = batch->number;
+    batch->sessions =
+        memory_grow(batch->sessions, batch->sessions_count, sizeof(struct member_session *));
+    batch->sessions[batch->sessions_count++] = session;
+}
+
 bool batch_add(struct coordinator *c,
                struct group_runtime *runtime,
                struct request *req,
@@ -262,17 +272,26 @@ bool batch_add(struct coordinator *c,
         cg->batch.requests += group_shards_ranges(group_shards_of(group)) / RANGES_PER_REQUEST;
     }
     if (session != NULL) {
-        ensure(!batch_has_session(runtime, session));
-        session->consumer->batch = cg->batch.number;
-        cg->batch.sessions = memory_grow(cg->batch.sessions, cg->batch.sessions_count,
-                                         sizeof(struct member_session *));
-        cg->batch.sessions[cg->batch.sessions_count++] = session;
+        add_session(runtime, session);
     }
 
     req->attempts++;
+    req->heartbeat.other_steps = 0;
     request_list_push(&cg->in_batch, req);
     runtime_mark_dirty(c, runtime);
     return true;
+}
+
+void batch_add_step(struct group_runtime *runtime,
+                    struct request *req,
+                    struct member_session *session,
+                    const struct record_worker_heartbeat *record)
+{
+    ensure(batch_is_open(runtime));
+    record_append(&runtime->consumer->batch.records, RECORD_WORKER_HEARTBEAT, record);
+    runtime->consumer->batch.requests++;
+    add_session(runtime, session);
+    req->heartbeat.other_steps++;
 }
 
 static struct span id_of(const struct batch_claim *claim)
@@ -521,11 +540,13 @@ static void resume_requests(struct coordinator *c,
 {
     const struct batch_change *change = outcome->data; /* NULL: the batch has none */
     struct request_list *in_batch = &runtime->consumer->in_batch;
-    /* Each request has added one record, in this order. Removals follow them. */
+    /* Each request has added its record and its other steps, in this order. Removals follow them.
+     */
     ensure(in_batch->count <= (size_t)outcome->apply_results_count);
     const struct apply_result *result = outcome->apply_results;
     for (struct request *req; (req = request_list_pop(in_batch)) != NULL; result++) {
         repeat_rejected_step(req, result);
+        result += req->heartbeat.other_steps;
         bool is_change = change != NULL && in_batch->count == 0;
         bool has_responded = false;
         if (is_change) {

@@ -68,6 +68,12 @@ bool batch_add_join(struct coordinator *c,
                     struct member_session *old,
                     struct record_consumer_member *record,
                     bool bumps_epoch);
+/* Adds the step of another worker, which [req] has made possible. That must be the batch's last
+ * request, and the batch must be open. */
+void batch_add_step(struct group_runtime *runtime,
+                    struct request *req,
+                    struct member_session *session,
+                    const struct record_worker_heartbeat *record);
 /* Whether the batch already has a record for this member. */
 bool batch_has_session(const struct group_runtime *runtime, const struct member_session *session);
 

@@ -171,6 +171,7 @@ static void renew_session(struct worker_heartbeat *hb)
         return;
     }
 
+    consumer->worker->handled_ms = hb->c->now_ms;
     /* A heartbeat renews the session only once, because the lease counts from its sending. */
     if (hb->renewed == 0) {
         hb->renewed = hb->member->id;
@@ -277,6 +278,7 @@ static bool propose_changes(struct worker_heartbeat *hb)
         hb->req->attempts = 0; /* this record always takes effect */
         hb->is_reported = true;
         hb->has_written = true;
+        worker_successors_grant(hb, &record);
     }
     return true;
 }

@@ -6,7 +6,8 @@
  * 1. worker_check.c validates and authorizes the request.
  * 2. worker_join.c adds the member if it is new, after worker_lost_offsets.c has paused the group
  *    if the worker's offsets are missing.
- * 3. worker_offsets.c and worker_reconcile.c fill in at most one record.
+ * 3. worker_offsets.c and worker_reconcile.c fill in at most one record. If that releases shards,
+ *    worker_successors.c adds their grants to the same entry.
  * 4. worker_poll.c long-polls while the assignment is unchanged, then returns to 3.
  * 5. worker_response.c builds the response.
  *
@@ -91,6 +92,13 @@ bool worker_offsets_propose(struct worker_heartbeat *hb,
                             const struct record_worker_heartbeat *record);
 /* Adds the released, revoked and gained shards to the record. */
 void worker_reconcile(const struct worker_heartbeat *hb, struct record_worker_heartbeat *record);
+/* The next step of another worker, for the time when this one has released [released]. */
+struct record_worker_heartbeat worker_reconcile_successor(const struct worker_heartbeat *hb,
+                                                          const struct member *successor,
+                                                          const struct range_set *released);
+/* Call when the heartbeat's record has been added to the batch. */
+void worker_successors_grant(const struct worker_heartbeat *hb,
+                             const struct record_worker_heartbeat *record);
 
 /* Stores the request's `ready`, and asks for a new target if it has more shards than before. */
 void worker_prepare_report(const struct worker_heartbeat *hb);

@@ -9,6 +9,14 @@
 #include "server/core/state/group/group_requirements.h"
 #include "server/core/state/topic/lineage.h"
 
+/* Whose step is computed. That is the worker of the heartbeat, or a successor for its shards. */
+struct step_input {
+    const struct member *member;
+    bool has_delta;            /* its responses may be partial */
+    struct range_set released; /* by this member */
+    struct range_set freed;    /* by the heartbeat's worker, earlier in the same entry */
+};
+
 static struct range_set released_of(const struct worker_heartbeat *hb)
 {
     int32_t max = hb->is_reported ? 0 : hb->request->released_count;
@@ -26,14 +34,16 @@ static struct range_set released_of(const struct worker_heartbeat *hb)
     return range_set_of_unsorted(hb->scratch, ranges, count);
 }
 
-/* Returns up to [max] of the [lacking] shards that no member holds. The target may be from before a
- * change of their requirements, or from before the worker has restarted with other labels. */
+/* Returns up to [max] of the [lacking] shards that are free or freed. The target may be from before
+ * a change of their requirements, or from before the worker has restarted with other labels. */
 static struct range_set take_free(const struct worker_heartbeat *hb,
+                                  const struct step_input *input,
                                   const struct range_set *lacking,
                                   int64_t max)
 {
     uint64_t lost = deleted_topic_of_group(hb->c->state, hb->runtime);
     struct range_set taken = {0};
+    struct range_set freed = input->freed; /* a cursor */
     const struct consumer_owners *owners = hb->group->consumer->owners;
     struct consumer_owners_cursor place = {0};
     const struct topic *topic = NULL;
@@ -45,16 +55,21 @@ static struct range_set take_free(const struct worker_heartbeat *hb,
         }
         if (topic == NULL || topic->id != range->topic) {
             topic = state_topic_by_id(hb->c->state, range->topic);
-            missing_labels = group_requirements_lacking(hb->group, hb->member, topic);
+            missing_labels = group_requirements_lacking(hb->group, input->member, topic);
         }
         for (int32_t p = range->first; p < range->first + range->count && max > 0; p++) {
             struct consumer_owners_interval held =
                 consumer_owners_from(owners, range->topic, p, &place);
-            if (held.member != 0) {
+            bool may_be_freed = held.member == hb->member->id && input->freed.count > 0;
+            if (held.member != 0 && !may_be_freed) {
                 p = held.end - 1; /* skips the adjacent shards of that owner */
-            } else if (!lineage_is_withheld(hb->group, topic, p) &&
-                       group_requirements_allow(topic, p, missing_labels)) {
-                range_set_push(&taken, hb->scratch, (struct range){range->topic, p, 1});
+                continue;
+            }
+            struct range shard = {range->topic, p, 1};
+            bool is_free = held.member == 0 || range_set_seek(&freed, shard);
+            if (is_free && !lineage_is_withheld(hb->group, topic, p) &&
+                group_requirements_allow(topic, p, missing_labels)) {
+                range_set_push(&taken, hb->scratch, shard);
                 max--;
             }
         }
@@ -79,15 +94,16 @@ static void warn_if_cut(const struct worker_heartbeat *hb, int64_t wanted)
 
 /* How many shards the worker may gain in this step. A shard takes room until it is released. */
 static int64_t room_of(const struct worker_heartbeat *hb,
-                       const struct range_set *target,
-                       const struct range_set *released)
+                       const struct step_input *input,
+                       const struct range_set *target)
 {
-    const struct current_assignment *current = hb->member->consumer->current;
-    int64_t held = current == NULL ? 0 : current->partitions - range_set_partitions(released);
+    const struct current_assignment *current = input->member->consumer->current;
+    int64_t released = range_set_partitions(&input->released);
+    int64_t held = current == NULL ? 0 : current->partitions - released;
 
     /* Pins can make the target larger than max_shards. */
     int64_t limit = max(range_set_partitions(target), placement_max_shards(hb->group));
-    if (!hb->request->delta) {
+    if (!input->has_delta) {
         /* A response renews the lease only on the shards that it lists, and any held shard may end
          * up in either list: R24 (worker leases). */
         limit = min(limit, LIMIT_HEARTBEAT_SHARDS);
@@ -98,10 +114,11 @@ static int64_t room_of(const struct worker_heartbeat *hb,
 }
 
 static void take_step(const struct worker_heartbeat *hb,
-                      struct range_set released,
+                      const struct step_input *input,
                       struct record_worker_heartbeat *record)
 {
-    const struct member *member = hb->member;
+    const struct member *member = input->member;
+    struct range_set released = input->released;
     struct arena *arena = hb->scratch;
     struct assigned_ranges revoking = consumer_revoking(member);
     struct range_set target =
@@ -110,8 +127,10 @@ static void take_step(const struct worker_heartbeat *hb,
     struct range_set owned = range_set_minus(arena, &before, &released);
     struct range_set revoked = range_set_minus(arena, &owned, &target);
     struct range_set lacking = range_set_minus(arena, &target, &owned);
-    struct range_set gained = take_free(hb, &lacking, room_of(hb, &target, &released));
-    warn_if_cut(hb, range_set_partitions(&target));
+    struct range_set gained = take_free(hb, input, &lacking, room_of(hb, input, &target));
+    if (member == hb->member) {
+        warn_if_cut(hb, range_set_partitions(&target));
+    }
 
     record->lacks_some = range_set_partitions(&gained) < range_set_partitions(&lacking);
     /* A worker that only waits for other members' releases writes nothing per heartbeat. It needs a
@@ -137,7 +156,24 @@ static bool is_reconciling(const struct worker_heartbeat *hb)
 void worker_reconcile(const struct worker_heartbeat *hb, struct record_worker_heartbeat *record)
 {
     struct range_set released = released_of(hb);
-    if (released.count > 0 || is_reconciling(hb)) {
-        take_step(hb, released, record);
+    if (released.count == 0 && !is_reconciling(hb)) {
+        return;
     }
+    struct step_input input = {
+        .member = hb->member, .has_delta = hb->request->delta, .released = released};
+    take_step(hb, &input, record);
+    if (record->lacks_some) {
+        long_poll_index_target(hb->runtime, hb->member);
+    }
+}
+
+struct record_worker_heartbeat worker_reconcile_successor(const struct worker_heartbeat *hb,
+                                                          const struct member *successor,
+                                                          const struct range_set *released)
+{
+    /* Only the successor's own heartbeat tells whether it can hold more than one response lists. */
+    struct step_input input = {.member = successor, .has_delta = false, .freed = *released};
+    struct record_worker_heartbeat record = {.group = hb->group->id, .member = successor->id};
+    take_step(hb, &input, &record);
+    return record;
 }

@@ -40,9 +40,9 @@ static void due(void *ctx, struct deadline *deadline)
     request_dispatch(ctx, req);
 }
 
-/* Adds the member's target to [cg->targets], unless it is there. */
-static void index_target(struct consumer_runtime *cg, const struct member *member)
+void long_poll_index_target(struct group_runtime *runtime, const struct member *member)
 {
+    struct consumer_runtime *cg = runtime->consumer;
     struct ranges target = consumer_target_of(member);
     if (cg->targets == NULL) {
         cg->targets = consumer_owners_new();
@@ -68,12 +68,6 @@ void long_poll_begin(struct coordinator *c,
     }
 
     const struct member *member = session_member(session);
-    /* Lets a release wake just the worker that waits for the shard, without visiting all
-     * members. */
-    if (member->consumer->state != CONSUMER_STABLE) {
-        index_target(session->runtime->consumer, member);
-    }
-
     ensure(session->consumer->worker->long_poll == NULL);
     session->consumer->worker->long_poll = long_poll;
     long_poll->session = session;

@@ -39,6 +39,10 @@ void long_poll_redirect(struct coordinator *c, struct group_runtime *runtime);
 /* Disables long polling for the request, and handles it now if it is waiting. */
 void long_poll_expedite(struct coordinator *c, struct request *req);
 
+/* Adds a worker that waits for shards to [targets] of the group's runtime, unless it is there. A
+ * release then finds it without visiting all members. */
+void long_poll_index_target(struct group_runtime *runtime, const struct member *member);
+
 /* Call after a member has changed. Queues its heartbeat if it has an update or is reconciling. */
 void long_poll_check_member(struct coordinator *c, struct member_session *session);
 /* The same for the workers whose targets overlap [ranges], which have changed owners. A [count] of

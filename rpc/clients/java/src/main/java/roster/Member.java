@@ -34,6 +34,9 @@ final class Member {
   private static final int MONITOR_INTERVAL_MS = 50;
   private static final int MIN_RESPONSE_TIMEOUT_MS = 1000;
 
+  /** How long the work of a leaving member goes on while no leader asks for its shards. */
+  private static final int RELEASE_WAIT_MS = 250;
+
   /** The outcome of a long poll that wakeup() has ended. */
   private static final Response ABANDONED = new Response(Response.UNAVAILABLE, Map.of());
 
@@ -88,8 +91,10 @@ final class Member {
   private long drainEndMs = Clock.NEVER;
   private long drainWarningAtMs = Clock.NEVER;
   private long heartbeatsEndMs = Clock.NEVER; // when a shutdown stops renewing the lease
+  private long giveUpAtMs = Clock.NEVER;
   private int shardsAtDrain;
   private boolean isLeaving;
+  private boolean hasGivenUp; // It leaves, and keeps no shard even if that is still assigned.
   private boolean leavesWithShards;
   private boolean isUrgent; // The next heartbeat must not be a long poll.
   private boolean hasLeader;
@@ -266,6 +271,10 @@ final class Member {
     };
   }
 
+  synchronized boolean isLeaving() {
+    return isLeaving;
+  }
+
   private boolean isDraining() {
     return drainEndMs != Clock.NEVER;
   }
@@ -274,7 +283,12 @@ final class Member {
     if (lease.hasEnded()) {
       return isLeaving || isDraining(); // There is nothing left to hand over.
     }
-    return isLeaving && shards.isEmpty();
+    // A release hands a shard over sooner than the deletion of the member.
+    return isLeaving && shards.isEmpty() && !isAskedToRelease();
+  }
+
+  private boolean isAskedToRelease() {
+    return !Json.object(lastResponse.get("release")).isEmpty();
   }
 
   private synchronized boolean hasLeaveTimedOut() {
@@ -289,13 +303,28 @@ final class Member {
             + " the worker stops sending heartbeats, so its lease will end");
   }
 
+  /**
+   * The work goes on until the leader asks for its shard, since only then can another take over.
+   */
   private synchronized void leave() {
-    // Such a worker never sends "leaving", so no timeout of the cluster would end hung work.
-    if (!isLeaving && context.restartTimeoutMs > 0) {
-      heartbeatsEndMs = Clock.nowMs() + context.leaveTimeoutMs;
+    if (isLeaving) {
+      return;
     }
     isLeaving = true;
-    leavesWithShards |= !shards.isEmpty();
+    leavesWithShards = !shards.isEmpty();
+    giveUpAtMs = Clock.nowMs() + RELEASE_WAIT_MS;
+    // Such a worker never sends "leaving", so no leader asks it, and no timeout of the cluster
+    // would end hung work.
+    if (context.restartTimeoutMs > 0) {
+      heartbeatsEndMs = Clock.nowMs() + context.leaveTimeoutMs;
+      giveUp();
+    }
+    wakeup();
+    notifyAll();
+  }
+
+  private synchronized void giveUp() {
+    hasGivenUp = true;
     shards.values().forEach(OwnedShard::drop);
     wakeup();
     notifyAll();
@@ -306,6 +335,7 @@ final class Member {
     lease = lease.stopped();
     shards.values().forEach(OwnedShard::loseLease);
     leave();
+    giveUp();
     while (!deadlines.isEmpty()) {
       wait();
     }
@@ -372,6 +402,9 @@ final class Member {
         if (nowMs >= drainEndMs && !isLeaving) {
           leave();
         }
+        if (nowMs >= giveUpAtMs && !hasGivenUp) {
+          giveUp();
+        }
         if (nowMs >= drainWarningAtMs && !isLeaving) {
           drainWarningAtMs = Clock.NEVER;
           warnUnlessMoving();
@@ -386,8 +419,7 @@ final class Member {
   }
 
   private void warnUnlessMoving() {
-    boolean isAskedToRelease = !Json.object(lastResponse.get("release")).isEmpty();
-    if (!isAskedToRelease && shards.size() >= shardsAtDrain) {
+    if (!isAskedToRelease() && shards.size() >= shardsAtDrain) {
       events.warn(
           "the worker still holds %d shard(s); it waits up to %s s in all for another member"
                   .formatted(shards.size(), context.drainTimeoutMs / 1000.0)
@@ -549,10 +581,12 @@ final class Member {
     standby.receive(response);
     if (isLeaving) {
       warmup.update(Map.of(), Map.of(), Set.of());
-      reconcile(Map.of());
+      stopUnassigned(hasGivenUp ? Map.of() : assignment);
     } else {
       warmup.update(Json.object(response.get("prepare")), assignment, standby.shardIds());
-      reconcile(assignment);
+      // Work stops before any starts, since a shard can return under a new owner epoch.
+      stopUnassigned(assignment);
+      startAssigned();
       standby.startLoads(response);
     }
     deadlines.send();
@@ -623,8 +657,7 @@ final class Member {
     return Objects.equals(entry.get("owner_epoch"), shard.ownerEpoch);
   }
 
-  /** Stops work before it starts any, since a shard can return under a new owner epoch. */
-  private void reconcile(Map<String, Object> assigned) {
+  private void stopUnassigned(Map<String, Object> assigned) {
     var revoked = new ArrayList<OwnedShard>();
     for (var shard : shards.values()) {
       if (isListed(shard, assigned)) {
@@ -643,11 +676,13 @@ final class Member {
     if (!revoked.isEmpty()) {
       context.releasedAtNs = System.nanoTime();
     }
+  }
 
-    var added = assigned.keySet().stream().filter(id -> !shards.containsKey(id)).toList();
+  private void startAssigned() {
+    var added = assignment.keySet().stream().filter(id -> !shards.containsKey(id)).toList();
     events.assigned(added);
     for (var id : added) {
-      shards.put(id, new OwnedShard(this, id, Json.object(assigned.get(id)), lease));
+      shards.put(id, new OwnedShard(this, id, Json.object(assignment.get(id)), lease));
     }
 
     var budget = new StartBudget();

@@ -31,6 +31,16 @@ abstract class ShardHandle implements Shard {
   /** Finishes the shard, unless it is too late for that. The caller holds the member's lock. */
   abstract void finishIfRunning();
 
+  /**
+   * Makes work that ends in a shutdown count as told to stop. It may have obeyed the application's
+   * own signal before the leader has asked for its shard.
+   */
+  void stopIfLeaving() {
+    if (member.isLeaving()) {
+      stop.raise();
+    }
+  }
+
   @Override
   public String id() {
     return shard.id;
@@ -116,6 +126,7 @@ abstract class ShardHandle implements Shard {
   public void finish() {
     activity.called();
     synchronized (member) {
+      stopIfLeaving();
       finishIfRunning();
       if (shard.isFinished) {
         return;
