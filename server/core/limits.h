@@ -61,6 +61,7 @@ enum {
     /* Requests for named shards. INVALID_REQUEST rejects more. */
     LIMIT_SHARD_NAMES = 10000,         /* created and deleted by one request */
     LIMIT_SHARD_NAMES_BYTES = 1000000, /* of these names, so that they fit into a log entry */
+    LIMIT_REQUEST_LABELS = 32000,      /* that they require; apply looks each one up */
     LIMIT_SYNC_NAMES = 100000,         /* in one list */
     LIMIT_SYNC_STREAM_SHARDS = 20000,  /* in one listing of a stream */
     LIMIT_SYNC_BATCH = 1000,           /* none: shards that a sync changes with one log entry */

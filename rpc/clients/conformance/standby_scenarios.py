@@ -4,7 +4,7 @@ import json
 import threading
 from collections.abc import Iterable
 
-from harness import TOPIC, Harness, Worker
+from harness import GROUP, TOPIC, Harness, Worker
 from proxy import Request, Response
 from rules import Violation
 from scenarios import PAUSED_LEASE_MS, ROUNDS, no_leader, scenario
@@ -169,6 +169,34 @@ def reload(harness: Harness) -> None:
     scene.await_calls("grace", "prepare", "hanging", *late)
     if scene.calls("erin").count("discard") != late.count("discard"):
         raise Violation("standby", f"The calls for erin are {scene.calls('erin')}.")
+
+
+@scenario
+def regained(harness: Harness) -> None:
+    """A shard returns under a new epoch in one response. Its late load is discarded then."""
+    harness.need_library("a load that outlasts its cancellation")
+    scene = Scene(harness)
+    hanging, shard = harness.folder / "hang", f"{TOPIC}/erin"
+    hanging.touch()
+    scene.node.send(["erin"])
+    scene.await_calls("erin", "prepare", "hanging")
+    scene.assign("erin")
+    hanging.unlink()
+    scene.await_calls("erin", "prepare", "hanging", "loaded")
+    scene.node.send([])
+    old_epoch = harness.checker.latest[shard].epoch
+
+    def lose_until_regained(call: Request) -> Response | None:
+        response = scene.node(call)
+        if response and shard in call.field("released"):
+            entry = response.body.get("shards", {}).get(shard, {})
+            return response if entry.get("owner_epoch", 0) > old_epoch else None
+        return response
+
+    scene.worker.proxy.intercept = lose_until_regained
+    seek = {"offsets": [{"topic": TOPIC, "name": "erin", "offset": 0}]}
+    harness.call("POST", f"/v1/groups/{GROUP}/seek", seek, "admin")
+    scene.await_calls("erin", "prepare", "hanging", "loaded", "discard")
 
 
 @scenario

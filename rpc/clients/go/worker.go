@@ -85,7 +85,7 @@ type Worker struct {
 	//
 	// In a group with standbys, it also loads copies of other workers' shards. It is then called
 	// again after an error, and to replace a copy with a newer one. The work does not wait for such
-	// a call. Its context ends, and if it still returns nil, Discard follows while the work runs.
+	// a call. Its context ends, and if it still returns nil, Discard follows after the work.
 	Prepare func(context.Context, IncomingShard) error
 
 	// Discard follows the last Prepare if the work does not get its result.

@@ -10,6 +10,7 @@
 #include "server/core/handlers.h"
 #include "server/core/request/authorize.h"
 #include "server/core/request/read_barrier.h"
+#include "server/core/state/topic/label_list.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/topics/latest_lists.h"
 #include "server/core/topics/reclaim.h"
@@ -215,6 +216,19 @@ static struct request_error check_requirements(const struct coordinator *c, stru
     return failure;
 }
 
+static int32_t count_labels(const struct shard_names_request *request)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < request->requirements_count; i++) {
+        struct span list = request->requirements[i].labels;
+        struct span label;
+        while (label_list_next(&list, &label)) {
+            count++;
+        }
+    }
+    return count;
+}
+
 static struct request_error check_request(const struct coordinator *c, struct request *req)
 {
     const struct shard_names_request *request = req->body;
@@ -244,6 +258,13 @@ static struct request_error check_request(const struct coordinator *c, struct re
             "The names and labels in a request may total at most %d bytes. Nothing was changed. "
             "Split the request.",
             LIMIT_SHARD_NAMES_BYTES);
+    }
+    if (count_labels(request) > LIMIT_REQUEST_LABELS) {
+        return response_format_error(
+            req, KAFKA_INVALID_REQUEST,
+            "The shards in a request may require at most %d labels in all. Nothing was changed. "
+            "Split the request.",
+            LIMIT_REQUEST_LABELS);
     }
     if (request->weight > LIMIT_SHARD_WEIGHT) {
         return response_format_error(req, KAFKA_INVALID_REQUEST, "A weight must be at most %d.",

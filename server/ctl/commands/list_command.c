@@ -111,8 +111,9 @@ static json_t *parse_line(struct span line, enum list_format format)
 }
 
 /* Whether the line is a valid name, followed by what looks like its requirements. As an invalid
- * name it would be skipped, and the shard would stop. */
-static bool has_misspelt_requirements(struct span line)
+ * name it would be skipped, and the shard would stop. Only a list that has other requirements makes
+ * a sign alone suspect, since "Acme Inc: EU" is just an invalid name. */
+static bool has_misspelt_requirements(struct span line, bool list_has_requirements)
 {
     struct span required = take_requirements(&line);
     if (!span_is_null(required)) {
@@ -126,7 +127,9 @@ static bool has_misspelt_requirements(struct span line)
     size_t len = line.len - end;
     bool has_sign = memchr(rest, '=', len) != NULL || memchr(rest, ':', len) != NULL;
     bool has_flag = memmem(rest, len, "--require", strlen("--require")) != NULL;
-    return (has_sign || has_flag) && shard_names_is_legal(span_of(line.data, end));
+    bool has_keyword = memmem(rest, len, "equir", strlen("equir")) != NULL;
+    bool is_suspect = has_flag || (has_sign && (has_keyword || list_has_requirements));
+    return is_suspect && shard_names_is_legal(span_of(line.data, end));
 }
 
 /* A parsed item takes many times the memory of its line. So a list far above the limit is rejected
@@ -135,6 +138,8 @@ static bool has_misspelt_requirements(struct span line)
 static enum ctl_status check_lines(struct span text, enum list_format format)
 {
     bool is_stream = format == LIST_OF_STREAM_SHARDS;
+    struct span before_labels = text;
+    bool has_requirements = !span_is_null(take_requirements(&before_labels));
     int count = 0;
     while (text.len > 0) {
         struct span line = endpoint_trim(text_file_next_line(&text));
@@ -142,7 +147,7 @@ static enum ctl_status check_lines(struct span text, enum list_format format)
             continue;
         }
         count++;
-        if (!is_stream && has_misspelt_requirements(line)) {
+        if (!is_stream && has_misspelt_requirements(line, has_requirements)) {
             ctl_error(
                 "item %d of the list is no name; for requirements, write NAME "
                 "requires=LABEL,LABEL. Nothing was changed",

@@ -35,7 +35,7 @@ static int64_t assigned_epoch(const struct work_task *task)
     return number_of(json_object_get(task->worker->assignment, task->shard), "owner_epoch");
 }
 
-static bool is_assigned(const struct work_task *task)
+bool assignment_has(const struct work_task *task)
 {
     return assigned_epoch(task) == task->owner_epoch;
 }
@@ -45,7 +45,7 @@ static bool is_assigned(const struct work_task *task)
 static bool is_covered(const struct work_task *task, const json_t *response)
 {
     int64_t release_epoch = number_of(json_object_get(response, "release"), task->shard);
-    return is_assigned(task) || release_epoch == task->owner_epoch;
+    return assignment_has(task) || release_epoch == task->owner_epoch;
 }
 
 static bool is_to_release(const struct work_task *task)
@@ -294,7 +294,7 @@ static void handle_commit_result(struct work_task *task, const json_t *response)
     /* A command's text may be its real position, which an offset without it would erase. The
      * status of a cron job is only a note. */
     bool may_drop_text = task->worker->options.schedule != NULL && task->releases == 0;
-    bool may_run_again = is_assigned(task) && !task->worker->is_stopping;
+    bool may_run_again = assignment_has(task) && !task->worker->is_stopping;
     bool is_text_too_long = (int64_t)task->metadata.len > task->worker->text_max_bytes;
     if (is_clock_rejected(task, response)) {
         log_limited(&error_log, LOG_LEVEL_ERROR, "run_rejected shard=%s reason=\"%s\"", task->shard,
@@ -458,7 +458,7 @@ static bool update_task(struct work_task *task, const json_t *response)
         return false;
     }
 
-    if (!task->is_revoked && !is_assigned(task)) {
+    if (!task->is_revoked && !assignment_has(task)) {
         log_event(LOG_LEVEL_INFO, "revoked shard=%s", task->shard);
         task->is_revoked = true;
         if (!task->worker->is_stopping) { /* a shutdown has decided that already */
@@ -515,11 +515,6 @@ void assignment_apply(struct worker *worker, json_t *response)
 }
 
 /* ---- Leaving ---- */
-
-bool assignment_is_asked_to_release(const struct work_task *task)
-{
-    return task->kind == TASK_WORK && !is_assigned(task);
-}
 
 bool assignment_ack_final(struct worker *worker)
 {

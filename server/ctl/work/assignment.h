@@ -29,8 +29,8 @@ void assignment_report(struct worker *worker, json_t *heartbeat);
  * it covers get the member's lease, which must already be that of this response. */
 void assignment_apply(struct worker *worker, json_t *response);
 
-/* Whether the task's shard has left the assignment, so that the leader waits for its release. */
-bool assignment_is_asked_to_release(const struct work_task *task);
+/* Whether the task's shard is assigned under the task's owner epoch. */
+bool assignment_has(const struct work_task *task);
 
 /* Acknowledges a heartbeat of a fenced member: its offsets are stored despite the 410. Returns
  * false if offsets remain for which it had no room. */

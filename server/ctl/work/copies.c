@@ -131,9 +131,8 @@ int64_t copies_tick(struct worker *worker, int64_t now_ms)
 {
     (void)now_ms;
     struct copies *copies = &worker->copies;
-    /* The end of a membership frees all tasks, so none may start that it does not wait for. */
-    bool is_deleting = worker->member.state == MEMBER_LEAVING && worker->member.is_in_flight;
-    bool may_start = worker->is_stopping ? !is_deleting : worker->member.state == MEMBER_ACTIVE;
+    /* A worker that joins again frees all tasks, so none may start while its member ends. */
+    bool may_start = worker->is_stopping || worker->member.state == MEMBER_ACTIVE;
     json_t *queue = worker->is_stopping ? copies->by_shard : copies->unwanted;
     if (!may_start || json_object_size(queue) == 0) {
         return INT64_MAX;

@@ -228,6 +228,24 @@ static int64_t tick_runs(struct worker *worker, int64_t now_ms)
     return INT64_MAX;
 }
 
+/* While a worker that reserves its shards waits for one cron run, its other jobs run nowhere. So a
+ * long wait moves them after all. Returns when that is due. */
+static int64_t tick_reservation(struct worker *worker, int64_t now_ms)
+{
+    if (worker->reserve_until_ms == 0) {
+        return INT64_MAX;
+    }
+    if (now_ms < worker->reserve_until_ms) {
+        return worker->reserve_until_ms;
+    }
+    log_event(LOG_LEVEL_INFO, "not_reserving group=%s reason=\"a run goes on\"",
+              worker->options.group);
+    worker->reserve_until_ms = 0;
+    worker->options.restart_timeout_ms = 0;
+    worker_give_up(worker);
+    return INT64_MAX;
+}
+
 /* Enforces the shutdown deadline, and returns it. */
 static int64_t tick_shutdown(struct worker *worker, int64_t now_ms)
 {
@@ -235,8 +253,11 @@ static int64_t tick_shutdown(struct worker *worker, int64_t now_ms)
         return INT64_MAX;
     }
     if (now_ms >= worker->stop_deadline_ms) {
+        const char *effect = worker->member.state == MEMBER_LEFT
+                                 ? "the remaining copies are not discarded"
+                                 : "the remaining shards are reassigned when the session expires";
         log_event(LOG_LEVEL_ERROR, "shutdown_timeout group=%s effect=\"%s\"", worker->options.group,
-                  "the remaining shards are reassigned when the session expires");
+                  effect);
         _exit(WORK_UNFINISHED); /* the shims kill what is left, and the watchdog goes on trying */
     }
     return worker->stop_deadline_ms;
@@ -263,7 +284,7 @@ static void on_timer(uv_timer_t *timer)
 
 static int64_t tick_watchdog(struct worker *worker, int64_t now_ms)
 {
-    if (worker->is_over) {
+    if (worker->member.state == MEMBER_LEFT) {
         watchdog_stop(&worker->watchdog);
         return INT64_MAX;
     }
@@ -278,6 +299,7 @@ static loop_step *const steps[] = {
     tick_drain,          /* may begin the shutdown */
     tick_leave,          /* may stop the tasks */
     tick_runs,           /* may stop them too */
+    tick_reservation,    /* may revoke them */
     copies_tick,         /* may add tasks */
     tick_tasks,          /* before the heartbeat, which carries their reports */
     shared_process_tick, /* writes the events of the tasks */

@@ -204,8 +204,9 @@ static void handle_leave(struct worker *worker, const struct transport_response 
         }
         return;
     }
-    worker->is_over = worker->is_stopping;
-    if (!worker->is_over) {
+    if (worker->is_stopping) {
+        member->state = MEMBER_LEFT;
+    } else {
         /* The member was fenced, and the worker goes on as a new one. */
         member_close(worker);
         member_init(worker);
@@ -401,30 +402,32 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
     json_decref(body);
 }
 
+/* Leaving frees the shards at once, so no work may run. Loads and discards own no shard. */
 static bool can_leave(const struct worker *worker)
 {
     bool is_fenced = worker->member.state >= MEMBER_FENCED;
     for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
-        /* Leaving frees the shards at once, so nothing may run. A fenced member saves its offsets
-         * in a last step of its own: see member_tick(). */
+        if (task->kind != TASK_WORK) {
+            continue;
+        }
+        /* A fenced member saves its offsets in a last step of its own: see member_tick(). */
         bool awaits_commit = task_is_unsaved(task) && !is_fenced;
         /* A release hands a shard over sooner than the DELETE. */
-        bool owes_release = assignment_is_asked_to_release(task) && !is_fenced;
+        bool owes_release = !assignment_has(task) && !is_fenced;
         if (!task_is_over(task) || awaits_commit || owes_release) {
             return false;
         }
     }
-    if (worker->is_stopping) {
-        return json_object_size(worker->copies.by_shard) == 0; /* see copies_tick() */
-    }
-    return is_fenced;
+    return worker->is_stopping || is_fenced;
 }
 
 int64_t member_tick(struct worker *worker, int64_t now_ms)
 {
     struct work_member *member = &worker->member;
-    if (worker->is_over) {
-        return INT64_MAX;
+    if (member->state == MEMBER_LEFT) {
+        bool has_ended = !worker->is_over && worker_is_done(worker);
+        worker->is_over |= has_ended;
+        return has_ended ? now_ms : INT64_MAX;
     }
     bool leaves = can_leave(worker);
     bool begins_drain = worker->drain_end_ms != 0 && !member->is_draining;
@@ -452,7 +455,10 @@ int64_t member_tick(struct worker *worker, int64_t now_ms)
     if (leaves && may_still_commit) {
         send_heartbeat(worker, urgency, now_ms);
     } else if (leaves) {
-        leave(worker);
+        /* The next member begins without tasks. */
+        if (worker->is_stopping || worker_is_idle(worker)) {
+            leave(worker);
+        }
     } else if (member->state == MEMBER_CREATING) {
         create_shard(worker);
     } else if (member->state == MEMBER_ACTIVE) {

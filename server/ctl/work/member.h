@@ -15,7 +15,7 @@
 
 struct worker;
 
-enum member_state { MEMBER_CREATING, MEMBER_ACTIVE, MEMBER_FENCED, MEMBER_LEAVING };
+enum member_state { MEMBER_CREATING, MEMBER_ACTIVE, MEMBER_FENCED, MEMBER_LEAVING, MEMBER_LEFT };
 
 struct work_member {
     char id[WORKER_ID_LEN + 1];

@@ -249,17 +249,6 @@ static int64_t start_if_due(struct worker *worker, int64_t now_ms)
     return now_ms;
 }
 
-/* Whether the shutdown has nothing left to tell the process. */
-static bool has_last_event(const struct worker *worker)
-{
-    for (const struct work_task *task = worker->tasks; task != nullptr; task = task->next) {
-        if (!task_is_over(task)) {
-            return false;
-        }
-    }
-    return json_object_size(worker->copies.by_shard) == 0;
-}
-
 static void check_input(struct worker *worker, int64_t now_ms)
 {
     struct shared_process *process = &worker->process;
@@ -270,7 +259,7 @@ static void check_input(struct worker *worker, int64_t now_ms)
     if (worker->is_stopping) {
         int64_t stop_at_ms = max(now_ms, worker->give_up_at_ms);
         process->end_by_ms = min(process->end_by_ms, stop_at_ms + worker->options.stop_timeout_ms);
-        if (has_last_event(worker)) {
+        if (worker_is_done(worker)) {
             process->is_input_ended = input_end(process->input);
         }
     }

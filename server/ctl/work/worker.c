@@ -74,6 +74,8 @@ void worker_shutdown(struct worker *worker, int status, const char *reason)
     if (options->has_stop_timeout) {
         timeout_ms = options->stop_timeout_ms;
         worker->runs_deadline_ms = clock_boottime_ms() + timeout_ms;
+    } else if (options->restart_timeout_ms != 0) {
+        worker->reserve_until_ms = clock_boottime_ms() + options->stop_timeout_ms;
     }
     log_event(LOG_LEVEL_INFO, "awaiting_runs group=%s timeout_ms=%lld", options->group,
               (long long)timeout_ms);
@@ -86,6 +88,21 @@ void worker_give_up(struct worker *worker)
         /* Unless they are to be reserved, each shard moves on as soon as its command has ended. */
         task->is_revoked |= worker->options.restart_timeout_ms == 0;
     }
+}
+
+bool worker_is_idle(const struct worker *worker)
+{
+    for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
+        if (!task_is_over(task)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool worker_is_done(const struct worker *worker)
+{
+    return worker_is_idle(worker) && json_object_size(worker->copies.by_shard) == 0;
 }
 
 bool worker_awaits_runs(const struct worker *worker)
@@ -101,6 +118,7 @@ bool worker_awaits_runs(const struct worker *worker)
 void worker_stop_runs(struct worker *worker)
 {
     worker->runs_deadline_ms = 0;
+    worker->reserve_until_ms = 0;
     worker->stop_deadline_ms =
         clock_boottime_ms() + worker->options.stop_timeout_ms + WORKER_RELEASE_MS;
     for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {

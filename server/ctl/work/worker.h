@@ -71,6 +71,7 @@ struct worker {
     int64_t drain_end_ms;       /* when a drain turns into the shutdown; 0: no drain */
     int64_t give_up_at_ms;      /* until when work awaits the leader's request; 0: it does not */
     int64_t runs_deadline_ms;   /* until when the shutdown waits for cron runs; 0: it does not */
+    int64_t reserve_until_ms;   /* when that wait ends the plan to reserve the shards; 0: never */
     int64_t stop_deadline_ms;   /* shutdown deadline */
     int64_t signalled_at_ms;    /* time of the last signal that had an effect; 0: there was none */
     int status;                 /* the exit status, if nothing fails from now on */
@@ -101,6 +102,11 @@ void worker_shutdown(struct worker *worker, int status, const char *reason);
 
 /* Revokes all tasks of a worker that shuts down, whether or not the leader has asked for that. */
 void worker_give_up(struct worker *worker);
+
+/* Whether no task runs or will start. */
+bool worker_is_idle(const struct worker *worker);
+/* Whether a shutdown has ended all tasks, and discarded all copies. */
+bool worker_is_done(const struct worker *worker);
 
 /* Whether the shutdown is waiting for a cron run that has not been told to stop. */
 bool worker_awaits_runs(const struct worker *worker);

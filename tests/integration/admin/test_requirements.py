@@ -1,7 +1,7 @@
 """What an operator sees of requirements, labels and standbys, and the guard of rosterctl.
 
 Tests the limits ADMIN_PLANNED_GROUPS, LIMIT_LABEL_BYTES, LIMIT_LABEL_LIST_BYTES,
-LIMIT_TOPIC_LABELS, LIMIT_STANDBYS and LIMIT_STANDBY_REFRESH_MS.
+LIMIT_TOPIC_LABELS, LIMIT_REQUEST_LABELS, LIMIT_STANDBYS and LIMIT_STANDBY_REFRESH_MS.
 """
 
 import json
@@ -62,14 +62,31 @@ class Changes(Case):
 
     def test_a_misspelt_keyword_changes_nothing(self):
         self.ctl("shard", "create", "t", "a", "b")
-        for typo in "require=gpu", "requires:gpu", "--require gpu", "region=eu":
+        for typo in "require=gpu", "requires:gpu", "--require gpu", "Required = gpu":
             done = self.ctl("shard", "sync", "t", "cat", self.write(f"b\na {typo}\n"), status=2)
             self.assertIn("item 2 of the list", done.stderr)
+        self.ctl("shard", "sync", "t", "cat", self.write("b requires=x\na region=eu\n"), status=2)
         self.ctl("shard", "create", "t", "a", "requires=gpu", status=2)
         listed = self.get("/v1/topics/t/shards")["shards"]
         self.assertEqual(
             [(one["name"], one["state"]) for one in listed], [("a", "active"), ("b", "active")]
         )
+
+    def test_a_list_without_requirements_skips_an_invalid_name(self):
+        lines = self.write("a\nAcme Inc: EU\nacme https://example.com?x=1\nAcme requirements\n")
+        self.ctl("shard", "sync", "t", "cat", lines, status=1)
+        self.assertEqual([one["name"] for one in self.get("/v1/topics/t/shards")["shards"]], ["a"])
+
+    def test_a_request_has_a_limited_number_of_labels(self):
+        def create(extra):
+            shards = [f"s{i}" for i in range(1000)] + extra
+            body = {"create": shards, "requires": [f"l{i}" for i in range(32)]}
+            return worker_api.call(self.cluster, "POST", "/v1/topics/t/shards", body)
+
+        rejected = create([{"name": "last", "requires": ["l0"]}])
+        self.assertEqual(rejected.status, 400)
+        self.assertIn("at most 32000 labels", rejected.json["message"])
+        self.assertEqual(create([]).json["created_count"], 1000)
 
     def test_a_list_omits_the_requirements_that_stay(self):
         def lines(count):

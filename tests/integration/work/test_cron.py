@@ -239,6 +239,15 @@ class Cron(fixtures.WorkTest):
     def test_a_shutdown_that_reserves_the_shards_lets_the_run_finish(self):
         self.check_run_finishes("--name=one", "--restart-timeout=1m")
 
+    def test_a_long_wait_cancels_the_reservation(self):
+        script = NOTE + "until [ -e $T/go ]; do sleep 0.05; done; exit 3"
+        worker = self.shut_down_during_run(script, "--name=one", "--restart-timeout=1m")
+        self.wait(lambda: self.coordinator.of("heartbeat")[-1].body["leaving"], "no leaving")
+        (worker.traces / "go").touch()
+        self.assertEqual(worker.wait(), 0)
+        self.assertIn(f"{date(PAST[-2])} status=3", self.coordinator.texts["jobs/0"])
+        self.assertEqual(self.coordinator.of("leave")[0].query, "restart_timeout_ms=0")
+
     def test_a_run_that_outlasts_the_wait_is_interrupted(self):
         worker = self.shut_down_during_run(NOTE + "exec sleep 600", "--stop-timeout=300ms")
         self.assertEqual(worker.wait(), 0)

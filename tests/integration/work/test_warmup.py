@@ -54,3 +54,44 @@ class Warmup(fixtures.WorkTest):
         self.wait(lambda: self.coordinator.of("heartbeat")[-1].body.get("draining"), "no drain")
         self.coordinator.deny = 410
         self.assertEqual(worker.wait(), 0)
+
+    def start_with_slow_discard(self, *options):
+        """The worker runs jobs/0, and has a copy of jobs/1 whose discard waits for the file go."""
+        self.coordinator.assign({"jobs/0": 1})
+        self.coordinator.prepare = {"jobs/1": {}}
+        worker = self.work(
+            "trap 'echo $ROSTER_CONTROL offset 7; exit' TERM; echo >$T/started; " + FOREVER,
+            "--kill-mode=mixed",
+            "--prepare=true",
+            "--discard=until [ -e $T/go ]; do sleep 0.05; done; echo >$T/discarded",
+            "--stop-timeout=5m",
+            "--name=one",
+            *options,
+        )
+        worker.wait_trace("started")
+        self.wait(lambda: self.coordinator.of("heartbeat")[-1].body.get("ready"), "not ready")
+        return worker
+
+    def end_discard(self, worker, status):
+        (worker.traces / "go").touch()
+        self.assertEqual(worker.wait(), status)
+        self.assertIsNotNone(worker.trace("discarded"))
+
+    def test_a_shutdown_leaves_before_it_waits_for_the_discards(self):
+        worker = self.start_with_slow_discard("--restart-timeout=1m")
+        worker.signal(signal.SIGTERM)
+        self.wait(lambda: self.coordinator.of("leave"), "no DELETE")
+        self.end_discard(worker, 0)
+        self.assertEqual(self.coordinator.offsets, {"jobs/0": 7})
+        queries = [event.query for event in self.coordinator.of("leave")]
+        self.assertEqual(queries, ["restart_timeout_ms=60000"])
+
+    def test_a_fenced_worker_commits_before_it_waits_for_the_discards(self):
+        def has_committed():
+            return any(event.body.get("offsets") for event in self.coordinator.of("denied"))
+
+        worker = self.start_with_slow_discard()
+        self.coordinator.error = "FENCED_INSTANCE_ID"
+        self.coordinator.deny = 410
+        self.wait(has_committed, "no final commit")
+        self.end_discard(worker, 1)

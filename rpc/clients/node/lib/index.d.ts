@@ -367,7 +367,7 @@ export interface WorkerOptions {
    *
    * In a group with standbys, it also loads copies of other workers' shards. It is then called
    * again after an error, and to replace a copy with a newer one. The work does not wait for such
-   * a call. Its signal is aborted, and if it still resolves, `discard` follows while the work runs.
+   * a call. Its signal is aborted, and if it still resolves, `discard` follows after the work.
    */
   prepare?: ((shard: IncomingShard) => unknown) | undefined;
   /** Follows the last `prepare` if the work does not get its result. Both are awaited. */

@@ -442,8 +442,9 @@ class Member:
         self.standby.receive(body)
         assigned = []
         if not self.is_leaving:
-            assigned = self.add_shards()
+            # A shard may return under a new epoch, and its copy must see that it has left.
             self.warmup.update(body.get("prepare", {}), self.assignment, self.standby.listed)
+            assigned = self.add_shards()
 
         self.update_watchdog()
         self.events.revoked(revoked)

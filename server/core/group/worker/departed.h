@@ -10,7 +10,7 @@
 
 void departed_add(struct coordinator *c, struct span group_id, struct span member_id);
 bool departed_has(const struct coordinator *c, struct span group_id, struct span member_id);
-/* The same cache remembers, for a session, which processes this leader has admitted to a group. */
+/* A second cache remembers, for a session, which processes this leader has admitted to a group. */
 void departed_add_process(struct coordinator *c, const struct worker_heartbeat_request *request);
 bool departed_has_process(const struct coordinator *c,
                           const struct worker_heartbeat_request *request);

@@ -11,6 +11,7 @@
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/state/consumer/owner_epoch.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/restore_fence.h"
 
 static struct span null_if_empty(struct span text)
 {
@@ -180,21 +181,27 @@ static void remember_process(const struct worker_heartbeat *hb)
     }
 }
 
+/* The base of the owner epochs is the time at which the cluster began. */
+static bool is_cluster_younger(const struct worker_heartbeat *hb, int64_t age_ms)
+{
+    const struct state_totals *totals = state_totals(hb->c->state);
+    /* A restored cluster has the base of its backup until its first batch. */
+    if (fence_batches(totals->index) == 0) {
+        return true;
+    }
+    uint64_t now = owner_epoch_base(hb->request->wall_ms, 0);
+    uint64_t earlier = owner_epoch_base(hb->request->wall_ms - age_ms, 0);
+    /* A beginning in the future shows a wrong clock, for which the worker must not wait. */
+    return earlier < totals->epoch_base && totals->epoch_base <= now;
+}
+
 /* A cluster that has replaced a lost one knows nothing of the leases that may still run there. They
  * end within a session, and a worker that rejoins may have been waiting for one of their shards:
- * R24 (worker leases). The base of the owner epochs is the time at which the cluster began. */
+ * R24 (worker leases). */
 static struct request_error check_cluster_age(const struct worker_heartbeat *hb)
 {
     const struct worker_heartbeat_request *request = hb->request;
-    if (!request->rejoin || was_here(hb)) {
-        return REQUEST_ERROR_NONE;
-    }
-    uint64_t began = state_totals(hb->c->state)->epoch_base;
-    uint64_t now = owner_epoch_base(request->wall_ms, 0);
-    uint64_t session_ago = owner_epoch_base(request->wall_ms - request->session_timeout_ms, 0);
-    /* A beginning in the future shows a wrong clock, for which the worker must not wait. */
-    bool is_young = session_ago < began && began <= now;
-    if (!is_young) {
+    if (!request->rejoin || was_here(hb) || !is_cluster_younger(hb, request->session_timeout_ms)) {
         return REQUEST_ERROR_NONE;
     }
     return response_format_error(
@@ -213,6 +220,12 @@ static struct request_error check_origin(const struct worker_heartbeat *hb,
         return REQUEST_ERROR_NONE;
     }
     if (group_origin_admits(hb->c->state, slot->committed, former, hb->request->wall_ms)) {
+        return REQUEST_ERROR_NONE;
+    }
+    /* With a long session, check_cluster_age() has kept the worker out while the group would have
+     * admitted it. It gets as long again to join. */
+    bool was_kept_out = is_cluster_younger(hb, 2 * (int64_t)hb->request->session_timeout_ms);
+    if (was_kept_out && group_origin_is_replaced(hb->c->state, slot->committed)) {
         return REQUEST_ERROR_NONE;
     }
     return response_format_error(

@@ -87,6 +87,11 @@ bool group_origin_admits(const struct state *state,
     return is_origin || is_lost || is_undecided(state, group, now_ms);
 }
 
+bool group_origin_is_replaced(const struct state *state, const struct group *group)
+{
+    return group_ext(group)->was_paused_for_loss || is_from_outside(state, group);
+}
+
 static void store(struct state *state, struct group *group, struct group_origin origin)
 {
     struct group_shards shards = *group_shards_of(group);

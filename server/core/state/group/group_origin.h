@@ -45,6 +45,9 @@ bool group_origin_admits(const struct state *state,
                          struct span identity,
                          int64_t wall_ms);
 
+/* Whether an operator has said where the group continues after the loss of its cluster. */
+bool group_origin_is_replaced(const struct state *state, const struct group *group);
+
 /* ---- For apply: [group] comes from state_edit_group(), and the caller updates its hash ---- */
 
 /* A worker joins. [cluster] is ORIGIN_NONE unless it comes from another one. */

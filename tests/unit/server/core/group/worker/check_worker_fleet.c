@@ -202,8 +202,8 @@ static int count_visits(int count)
     ensure(workers->response->release_count == 1);
     commit_offset(workers, workers->shard);
     expect(2, 1);
-    release(workers); /* wakes only the next owner */
-    expect(4, 2);
+    release(workers); /* wakes only the next owner, which already has its grant */
+    expect(3, 2);
     create_topic("unrelated", 1);
     heartbeat(workers, 0);
     expect(2, 1);

@@ -9,6 +9,7 @@
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/worker/departed.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/state/group/group_policy.h"
@@ -504,6 +505,29 @@ static void check_restore(void)
     end();
 }
 
+/* R24 (worker leases): before its first batch, a restored cluster has the age of its backup. */
+static void check_rejoin_before_first_batch(void)
+{
+    begin(2, 1);
+    restore_from_backup();
+    workers[1].request.rejoin = true;
+    workers[1].request.wall_ms = INT64_C(1800000000000);
+    ensure(send_heartbeat(&workers[1])->error_code == KAFKA_INCONSISTENT_CLUSTER_ID);
+    end();
+}
+
+static void check_joins_evict_no_departed_id(void)
+{
+    begin(1, 1);
+    departed_add(harness.core, SPAN_LITERAL("g"), SPAN_LITERAL("gone"));
+    for (int i = 0; i < 20 * LIMIT_DEPARTED; i++) {
+        workers[0].request.process = span_of(&i, sizeof i);
+        departed_add_process(harness.core, &workers[0].request);
+    }
+    ensure(departed_has(harness.core, SPAN_LITERAL("g"), SPAN_LITERAL("gone")));
+    end();
+}
+
 int main(int argc, char **argv)
 {
     for (int i = 0; i <= LIMIT_WORKER_TOPICS; i++) {
@@ -520,5 +544,7 @@ int main(int argc, char **argv)
     check_full_lists(LIMIT_HEARTBEAT_SHARDS);
     check_offsets_over_quota();
     check_restore();
+    check_rejoin_before_first_batch();
+    check_joins_evict_no_departed_id();
     return 0;
 }

@@ -583,9 +583,10 @@ final class Member {
       warmup.update(Map.of(), Map.of(), Set.of());
       stopUnassigned(hasGivenUp ? Map.of() : assignment);
     } else {
-      warmup.update(Json.object(response.get("prepare")), assignment, standby.shardIds());
-      // Work stops before any starts, since a shard can return under a new owner epoch.
+      // A shard can return under a new owner epoch, and its work and copy must see that it has
+      // left.
       stopUnassigned(assignment);
+      warmup.update(Json.object(response.get("prepare")), assignment, standby.shardIds());
       startAssigned();
       standby.startLoads(response);
     }
