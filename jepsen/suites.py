@@ -172,6 +172,14 @@ SUITES = {
             has_each_fault_once=True,
         ),
         Suite(
+            "deposed",
+            "a leader that was replaced gets reads, and no write that they would wait for",
+            ("deposed",),
+            workloads=("probe",),
+            floors={"leader_changes": 1},
+            seconds=60,
+        ),
+        Suite(
             "security",
             "all clients log in, while users and ACLs change and nodes fail",
             (

@@ -11,6 +11,7 @@ from jepsen.nemesis import (
     corruption,
     cpu,
     crash,
+    deposed,
     disaster,
     disks,
     flaky,
@@ -46,6 +47,7 @@ FAMILIES = {
         disaster,
         minority,
         backlog,
+        deposed,
     )
 }
 FAULTS = {fault.name: fault for faults in FAMILIES.values() for fault in faults}
