@@ -1,7 +1,7 @@
 """One node is alive but impaired, for longer than a session. The others are healthy, so no client
 should notice more than a failover. Each fault exists for the leader and for a follower, as in
 `leader-disk-stall` and `follower-disk-stall`. Their parameters are fixed, so that runs can be
-compared with each other and with the table in docs/reference/benchmarks.md.
+compared.
 """
 
 import resource

@@ -118,8 +118,10 @@ func (m *member) run(s *ownedShard) {
 }
 
 func (m *member) onWorkDone(s *ownedShard, err error) {
+	m.Lock()
 	s.work.stopIfLeaving()
-	wasMine := s.work.IsMine() // It also ends the context if that is due, which the next check needs.
+	wasMine := s.work.isMine() // It also ends the context if that is due, which the next check needs.
+	m.Unlock()
 	failure := err
 	if !wasMine && isInterruption(s.work.ctx, err) {
 		failure = nil

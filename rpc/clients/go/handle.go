@@ -42,7 +42,7 @@ func (h *handle) stopIfDue() {
 }
 
 // stopIfLeaving makes work that ends in a shutdown count as told to stop. It may have obeyed the
-// application's own signal before the leader has asked for its shard. It does not need the lock.
+// application's own signal before the leader has asked for its shard.
 func (h *handle) stopIfLeaving() {
 	if h.member.isLeaving() {
 		h.stop()
@@ -152,8 +152,8 @@ func (h *handle) Flush(ctx context.Context) error {
 }
 
 func (h *handle) Finish() {
-	h.stopIfLeaving()
 	h.member.Lock()
+	h.stopIfLeaving()
 	if h.isMine() {
 		h.isFinished = true
 		h.hasFinished = true

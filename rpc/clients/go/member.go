@@ -42,7 +42,7 @@ type member struct {
 	isDraining bool
 	hasJoined  bool // as this member or an earlier one
 	hasLeader  bool
-	hasWaited  bool // It leaves, and no longer waits for the leader to ask for its shards.
+	isWaitOver bool // It leaves, and no longer waits for the leader to ask for its shards.
 
 	leaveDeadline time.Duration // when a member with a RestartTimeout gives up on its work
 
@@ -239,7 +239,7 @@ func (m *member) beginHandover() {
 func (m *member) endReleaseWait() {
 	m.Lock()
 	defer m.Unlock()
-	m.hasWaited = true
+	m.isWaitOver = true
 	m.requestStops()
 	m.wakeup()
 }
@@ -253,7 +253,7 @@ func (m *member) leaveTimeout() time.Duration {
 
 func (m *member) stopAllWork() {
 	m.leave()
-	m.hasWaited = true
+	m.isWaitOver = true
 	m.lease.stopAt = 0   // No heartbeat is sent during this wait, so Flush must not wait for one.
 	m.hasContact = false // The lease is given up, which is no loss of contact.
 	m.enforceLeases()
@@ -266,7 +266,7 @@ func (m *member) isLeaving() bool { return m.ctx.Err() != nil }
 
 // hasGivenUp reports whether the member leaves, and keeps no shard even if that is still assigned.
 func (m *member) hasGivenUp() bool {
-	return m.isLeaving() && (m.hasWaited || m.RestartTimeout != 0)
+	return m.isLeaving() && (m.isWaitOver || m.RestartTimeout != 0)
 }
 
 func (m *member) isDone() bool {

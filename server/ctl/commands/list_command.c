@@ -110,10 +110,24 @@ static json_t *parse_line(struct span line, enum list_format format)
     return json_pack("{so so}", "name", to_json(line), "requires", labels);
 }
 
+/* Such as region=eu, requires:gpu or --require gpu, but not the rest of "Acme Inc: EU". */
+static bool looks_like_option(struct span text)
+{
+    size_t end = 0;
+    while (end < text.len && (isalpha(text.data[end]) || text.data[end] == '-')) {
+        end++;
+    }
+    struct span rest = endpoint_trim(span_of(text.data + end, text.len - end));
+    uint8_t sign = rest.len == 0 ? '\0' : rest.data[0];
+    bool is_flag = end > 2 && memcmp(text.data, "--", 2) == 0;
+    bool is_keyword = end >= strlen("require") &&
+                      strncasecmp((const char *)text.data, "require", strlen("require")) == 0;
+    return is_flag || (end > 0 && sign == '=') || (is_keyword && sign == ':');
+}
+
 /* Whether the line is a valid name, followed by what looks like its requirements. As an invalid
- * name it would be skipped, and the shard would stop. Only a list that has other requirements makes
- * a sign alone suspect, since "Acme Inc: EU" is just an invalid name. */
-static bool has_misspelt_requirements(struct span line, bool list_has_requirements)
+ * name it would be skipped, and the shard would stop. */
+static bool has_misspelt_requirements(struct span line)
 {
     struct span required = take_requirements(&line);
     if (!span_is_null(required)) {
@@ -123,13 +137,8 @@ static bool has_misspelt_requirements(struct span line, bool list_has_requiremen
     while (end < line.len && !isspace(line.data[end])) {
         end++;
     }
-    const uint8_t *rest = line.data + end;
-    size_t len = line.len - end;
-    bool has_sign = memchr(rest, '=', len) != NULL || memchr(rest, ':', len) != NULL;
-    bool has_flag = memmem(rest, len, "--require", strlen("--require")) != NULL;
-    bool has_keyword = memmem(rest, len, "equir", strlen("equir")) != NULL;
-    bool is_suspect = has_flag || (has_sign && (has_keyword || list_has_requirements));
-    return is_suspect && shard_names_is_legal(span_of(line.data, end));
+    struct span rest = endpoint_trim(span_of(line.data + end, line.len - end));
+    return looks_like_option(rest) && shard_names_is_legal(span_of(line.data, end));
 }
 
 /* A parsed item takes many times the memory of its line. So a list far above the limit is rejected
@@ -138,8 +147,6 @@ static bool has_misspelt_requirements(struct span line, bool list_has_requiremen
 static enum ctl_status check_lines(struct span text, enum list_format format)
 {
     bool is_stream = format == LIST_OF_STREAM_SHARDS;
-    struct span before_labels = text;
-    bool has_requirements = !span_is_null(take_requirements(&before_labels));
     int count = 0;
     while (text.len > 0) {
         struct span line = endpoint_trim(text_file_next_line(&text));
@@ -147,7 +154,7 @@ static enum ctl_status check_lines(struct span text, enum list_format format)
             continue;
         }
         count++;
-        if (!is_stream && has_misspelt_requirements(line, has_requirements)) {
+        if (!is_stream && has_misspelt_requirements(line)) {
             ctl_error(
                 "item %d of the list is no name; for requirements, write NAME "
                 "requires=LABEL,LABEL. Nothing was changed",

@@ -228,6 +228,18 @@ static int64_t tick_runs(struct worker *worker, int64_t now_ms)
     return INT64_MAX;
 }
 
+/* Whether a shard is assigned on which nothing runs. */
+static bool has_idle_job(const struct worker *worker)
+{
+    size_t running = 0;
+    for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
+        if (assignment_has(task) && !task_is_over(task)) {
+            running++;
+        }
+    }
+    return running < json_object_size(worker->assignment);
+}
+
 /* While a worker that reserves its shards waits for one cron run, its other jobs run nowhere. So a
  * long wait moves them after all. Returns when that is due. */
 static int64_t tick_reservation(struct worker *worker, int64_t now_ms)
@@ -237,6 +249,9 @@ static int64_t tick_reservation(struct worker *worker, int64_t now_ms)
     }
     if (now_ms < worker->reserve_until_ms) {
         return worker->reserve_until_ms;
+    }
+    if (!has_idle_job(worker)) {
+        return INT64_MAX;
     }
     log_event(LOG_LEVEL_INFO, "not_reserving group=%s reason=\"a run goes on\"",
               worker->options.group);

@@ -425,9 +425,11 @@ int64_t member_tick(struct worker *worker, int64_t now_ms)
 {
     struct work_member *member = &worker->member;
     if (member->state == MEMBER_LEFT) {
-        bool has_ended = !worker->is_over && worker_is_done(worker);
-        worker->is_over |= has_ended;
-        return has_ended ? now_ms : INT64_MAX;
+        if (worker->is_over || !worker_is_done(worker)) {
+            return INT64_MAX;
+        }
+        worker->is_over = true;
+        return now_ms;
     }
     bool leaves = can_leave(worker);
     bool begins_drain = worker->drain_end_ms != 0 && !member->is_draining;

@@ -62,10 +62,9 @@ class Changes(Case):
 
     def test_a_misspelt_keyword_changes_nothing(self):
         self.ctl("shard", "create", "t", "a", "b")
-        for typo in "require=gpu", "requires:gpu", "--require gpu", "Required = gpu":
+        for typo in "require=gpu", "requires:gpu", "--require gpu", "region=eu", "REQUIRES: gpu":
             done = self.ctl("shard", "sync", "t", "cat", self.write(f"b\na {typo}\n"), status=2)
             self.assertIn("item 2 of the list", done.stderr)
-        self.ctl("shard", "sync", "t", "cat", self.write("b requires=x\na region=eu\n"), status=2)
         self.ctl("shard", "create", "t", "a", "requires=gpu", status=2)
         listed = self.get("/v1/topics/t/shards")["shards"]
         self.assertEqual(

@@ -242,6 +242,7 @@ class Cron(fixtures.WorkTest):
     def test_a_long_wait_cancels_the_reservation(self):
         script = NOTE + "until [ -e $T/go ]; do sleep 0.05; done; exit 3"
         worker = self.shut_down_during_run(script, "--name=one", "--restart-timeout=1m")
+        self.coordinator.assign({"jobs/0": 1, "jobs/1": 1})
         self.wait(lambda: self.coordinator.of("heartbeat")[-1].body["leaving"], "no leaving")
         (worker.traces / "go").touch()
         self.assertEqual(worker.wait(), 0)

@@ -66,7 +66,7 @@ class Execution {
     if (shard.isFinished) {
       throw new NotOwnerError(`${id} is finished`);
     }
-    if (!shard.isAssigned()) {
+    if (!shard.isAssigned() || this.#member.isLeaving) {
       throw new NotOwnerError(`${id} is being handed over`);
     }
     // That call may be cleaning up what the hold would use.

@@ -102,7 +102,7 @@ class Handle(BaseShard):
 
         It may have obeyed the application's own signal before the leader has asked for its shard.
         """
-        if self.member.is_leaving:
+        if self.member.is_leaving and not self.is_stopped:
             with self.member.turn(), self.member.lock:
                 self.stop()
 

@@ -542,11 +542,11 @@ static void resume_requests(struct coordinator *c,
     struct request_list *in_batch = &runtime->consumer->in_batch;
     /* Each request has added its record and its other steps, in this order. Removals follow them.
      */
-    ensure(in_batch->count <= (size_t)outcome->apply_results_count);
-    const struct apply_result *result = outcome->apply_results;
-    for (struct request *req; (req = request_list_pop(in_batch)) != NULL; result++) {
-        repeat_rejected_step(req, result);
-        result += req->heartbeat.other_steps;
+    int at = 0;
+    for (struct request *req; (req = request_list_pop(in_batch)) != NULL;) {
+        ensure(at < outcome->apply_results_count);
+        repeat_rejected_step(req, &outcome->apply_results[at]);
+        at += 1 + req->heartbeat.other_steps;
         bool is_change = change != NULL && in_batch->count == 0;
         bool has_responded = false;
         if (is_change) {

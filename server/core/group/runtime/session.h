@@ -38,7 +38,7 @@ struct worker_session {
     int32_t sent_handovers;          /* how many shards it had to release or prepare at that time */
     int32_t handover_poll_ms;        /* length of the next long poll, if that number stays */
     uint64_t offsets_proposal;       /* the number of its last proposal outside a batch */
-    int64_t handled_ms;              /* when the leader last handled a heartbeat of it */
+    int64_t grantable_until_ms;      /* without a heartbeat: see worker_successors.c */
     int64_t drained_ms;              /* when its bucket for LIMIT_IDLE_HEARTBEATS is empty */
     bool sent_drained;               /* the last response said so */
     bool sent_invitation;            /* to become a standby */

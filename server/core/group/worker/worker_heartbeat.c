@@ -15,6 +15,9 @@
 #include "server/core/request/group_claim.h"
 #include "server/core/state/group/group_policy.h"
 
+/* A worker sends its next heartbeat at once, so one that is silent for longer may be dead. */
+constexpr int64_t CONTACT_MS = 250;
+
 static void *failure(struct request *req, int16_t error, struct span text)
 {
     struct worker_heartbeat_response *response =
@@ -171,7 +174,7 @@ static void renew_session(struct worker_heartbeat *hb)
         return;
     }
 
-    consumer->worker->handled_ms = hb->c->now_ms;
+    consumer->worker->grantable_until_ms = hb->req->gone ? 0 : hb->c->now_ms + CONTACT_MS;
     /* A heartbeat renews the session only once, because the lease counts from its sending. */
     if (hb->renewed == 0) {
         hb->renewed = hb->member->id;

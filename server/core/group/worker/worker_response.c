@@ -262,6 +262,8 @@ void worker_response(struct worker_heartbeat *hb, struct assignment_update updat
 
     hb->c->counters.heartbeats++;
     if (hb->shards_count + hb->release_count > SHARDS_AT_ONCE) {
+        /* A grant before the lists are complete would fail this heartbeat. */
+        hb->session->consumer->worker->grantable_until_ms = 0;
         response_build(hb->c, hb->req, make_lists);
     } else {
         const void *complete = make_lists(hb->c, hb->req);

@@ -5,16 +5,13 @@
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/state/consumer/consumer_owners.h"
 
-/* A worker sends its next heartbeat at once, so one that is silent for longer may be dead. */
-constexpr int64_t CONTACT_MS = 250;
-
 /* A dead worker would keep the shards until its session ends, even if the target changed. */
 static bool is_in_contact(const struct coordinator *c, const struct worker_session *worker)
 {
     if (worker == nullptr) {
         return false;
     }
-    return worker->long_poll != nullptr || c->now_ms < worker->handled_ms + CONTACT_MS;
+    return worker->long_poll != nullptr || c->now_ms < worker->grantable_until_ms;
 }
 
 static bool may_take_step(const struct worker_heartbeat *hb,
