@@ -5,6 +5,7 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "server/core/group/consumer/subscription/job_subscriptions.h"
+#include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/group_requirements.h"
 #include "server/core/state/group/lost_offsets.h"
@@ -16,6 +17,16 @@
 /* Costs, where a topic or a shard that needs no lookup has 1. */
 enum { WORK_UNIT = 2, LOOKUP = 8, CHILD = 4 * LOOKUP };
 
+/* Consecutive partitions that are alike in the group. Grants and owners are stored as ranges, so
+ * one lookup serves many shards. */
+struct run {
+    uint64_t topic;
+    int32_t first;
+    int32_t end;
+    bool is_granted;
+    bool is_held;
+};
+
 /* One call of assignable_shards_continue(). */
 struct pass {
     struct assignable_shards *assignable;
@@ -25,9 +36,32 @@ struct pass {
     bool has_pauses;
     bool is_leaving; /* the group is moving to Kafka */
     size_t place;    /* for state_topic_in_order() */
+    struct run run;  /* the latest result of find_run() */
     int64_t cost;
     int64_t max;
 };
+
+static struct run find_run(struct pass *pass, uint64_t topic, int32_t partition)
+{
+    struct run *run = &pass->run;
+    if (run->topic == topic && partition >= run->first && partition < run->end) {
+        return *run;
+    }
+
+    pass->cost += 2 * LOOKUP;
+    struct consumer_owners_interval held = consumer_owners_from(
+        pass->group->consumer->owners, topic, partition, &(struct consumer_owners_cursor){0});
+    *run = (struct run){topic, partition, held.end, .is_held = held.member != 0};
+
+    const struct range_set *granted = &group_shards_of(pass->group)->granted;
+    int32_t at = ranges_before((struct ranges){granted->ranges, granted->count}, topic, partition);
+    if (at < granted->count && granted->ranges[at].topic == topic) {
+        struct range next = granted->ranges[at];
+        run->is_granted = next.first <= partition;
+        run->end = min(run->end, run->is_granted ? ranges_end_of(next) : next.first);
+    }
+    return *run;
+}
 
 static void add_awaited(struct awaited_parents *awaited, struct range parent)
 {
@@ -55,6 +89,12 @@ static void await_parents(struct pass *pass, const struct topic *topic, const st
     }
 }
 
+static void withhold(struct assignable_shards *assignable, int32_t partition)
+{
+    lineage_mark(assignable->withheld_bits, partition);
+    assignable->has_withheld = true;
+}
+
 /* Withholds the shard unless a member already holds it, as after the upgrade of a classic group. */
 static void withhold_if_free(struct pass *pass, const struct topic *topic, int32_t partition)
 {
@@ -64,8 +104,7 @@ static void withhold_if_free(struct pass *pass, const struct topic *topic, int32
     }
     pass->cost += LOOKUP;
     if (consumer_owner(pass->group, topic->id, partition) == NULL) {
-        lineage_mark(assignable->withheld_bits, partition);
-        assignable->has_withheld = true;
+        withhold(assignable, partition);
     }
 }
 
@@ -88,21 +127,11 @@ static void withhold_ancestors(struct pass *pass, const struct topic *topic, int
     }
 }
 
-/* A withheld child that has no grant may still be held from before its grant was revoked. */
-static void await_if_held(struct pass *pass, const struct topic *topic, int32_t child)
-{
-    if (group_shards_is_granted(pass->group, topic->id, child)) {
-        return;
-    }
-    if (consumer_owner(pass->group, topic->id, child) != NULL) {
-        withhold_ancestors(pass, topic, child);
-        add_awaited(&pass->assignable->awaited, (struct range){topic->id, child, 1});
-    }
-}
-
+/* [child] has no grant. */
 static void scan_child(struct pass *pass, const struct topic *topic, int32_t child)
 {
     struct assignable_shards *assignable = pass->assignable;
+    pass->cost += CHILD;
     /* The bitmap has no room for a parent that was added during the scan. Another scan follows. */
     const struct shard *shard = lineage_shard(topic, child);
     if (max(shard->parents[0], shard->parents[1]) >= assignable->walk.count) {
@@ -111,19 +140,50 @@ static void scan_child(struct pass *pass, const struct topic *topic, int32_t chi
     if (lineage_is_ready(pass->group, topic, child, assignable->ready_bits)) {
         /* Parents are visited first, so one pass covers all generations of shards. */
         lineage_mark(assignable->ready_bits, child);
-    } else if (!group_shards_is_granted(pass->group, topic->id, child)) {
-        await_parents(pass, topic, shard);
+        return;
     }
+    await_parents(pass, topic, shard);
+    if (shard->state != SHARD_RETIRED && lineage_awaits_grant(pass->group, topic, child)) {
+        lineage_mark(assignable->blocking_bits, child);
+    }
+}
+
+/* Whether the scan has found that no parent of [child] is consumed and reached by the group. */
+static bool are_parents_blocking(const struct assignable_shards *assignable,
+                                 const struct shard *child)
+{
+    for (int32_t i = 0; i < SHARD_PARENTS && child->parents[i] >= 0; i++) {
+        int32_t parent = child->parents[i];
+        if (parent >= assignable->walk.count || !lineage_has(assignable->blocking_bits, parent)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* For most shards the result does not depend on the group, and needs no lookup. */
 static void scan_shard(struct pass *pass, const struct topic *topic, int32_t partition)
 {
+    struct assignable_shards *assignable = pass->assignable;
     const struct shard *shard =
         topic->lineage == NULL ? &lineage_default_shard : lineage_at(topic->lineage, partition);
-    bool is_withheld = shard->state != SHARD_ACTIVE;
     pass->cost++;
     bool is_child = shard->parents[0] >= 0;
+    struct run run = {0};
+    if (is_child) {
+        run = find_run(pass, topic->id, partition);
+    }
+    bool lacks_grant = is_child && !run.is_granted;
+
+    /* In a stream with a backlog, nearly all shards wait behind others, whatever their offsets. */
+    bool is_untouched = lacks_grant && !run.is_held && shard->state != SHARD_RETIRED;
+    if (is_untouched && are_parents_blocking(assignable, shard)) {
+        withhold(assignable, partition);
+        lineage_mark(assignable->blocking_bits, partition);
+        return;
+    }
+
+    bool is_withheld = shard->state != SHARD_ACTIVE;
     bool may_have_records = shard->state == SHARD_SEALED && shard->end != 0;
     bool may_be_finished = group_has_finished_shards(pass->group);
     bool depends_on_group = is_child || may_have_records || may_be_finished;
@@ -134,15 +194,17 @@ static void scan_shard(struct pass *pass, const struct topic *topic, int32_t par
     }
 
     if (is_withheld) {
-        lineage_mark(pass->assignable->withheld_bits, partition);
-        pass->assignable->has_withheld = true;
+        withhold(assignable, partition);
+    } else {
+        lineage_mark(assignable->blocking_bits, partition); /* it is not consumed */
     }
-    if (is_child && is_withheld) {
-        await_if_held(pass, topic, partition);
+    /* It is still held from before its grant was revoked. */
+    if (lacks_grant && is_withheld && run.is_held) {
+        withhold_ancestors(pass, topic, partition);
+        add_awaited(&assignable->awaited, (struct range){topic->id, partition, 1});
     }
-    if (is_child) {
+    if (lacks_grant) {
         scan_child(pass, topic, partition);
-        pass->cost += CHILD;
     }
 }
 
@@ -189,6 +251,7 @@ static bool scan_shards(struct pass *pass, const struct topic *topic, struct ass
         assignable->has_withheld = false;
         assignable->ancestors = (struct lineage_walk){0};
         assignable->ready_bits = lineage_new_bits(topic, pass->arena);
+        assignable->blocking_bits = lineage_new_bits(topic, pass->arena);
         assignable->walk = lineage_walk_begin(topic, NULL, pass->arena);
     }
 

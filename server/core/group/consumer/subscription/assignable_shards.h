@@ -50,6 +50,7 @@ struct assignable_shards {
     bool has_withheld;
     uint64_t *withheld_bits;
     uint64_t *ready_bits;
+    uint64_t *blocking_bits;       /* their children wait for more than a release */
     struct lineage_walk ancestors; /* of waiting shards that are still held; zero until one is */
 };
 

@@ -246,6 +246,25 @@ static void check_many_children(void)
     end();
 }
 
+/* Only the first generations of a long backlog need lookups, so few iterations scan the rest. */
+static void check_backlog(void)
+{
+    enum { SPLITS = 2 * LIMIT_SCAN_BATCH, END = 5 };
+    begin_with(1);
+    for (int i = 0; i < SPLITS; i++) {
+        seal(2 * i, 1, 1, END, 2);
+    }
+    add_member(0);
+    watch();
+    await_target();
+    ensure(targeted() == 1 && scans.most > LIMIT_SCAN_BATCH);
+
+    commit_first_shard(END);
+    pass_ms(3000);
+    ensure(targeted() == 2 && target().at->first == 1);
+    end();
+}
+
 /* Each scan finds new children, which must not starve the target. */
 static void check_children_without_end(void)
 {
@@ -595,6 +614,7 @@ int main(void)
     check_deleted_meanwhile(false);
     check_deleted_meanwhile(true);
     check_many_children();
+    check_backlog();
     check_children_without_end();
     check_members_among_children(true);
     check_members_among_children(false);
