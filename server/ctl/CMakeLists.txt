@@ -37,6 +37,7 @@ add_executable(rosterctl
     client/port_probe.c
     client/probe.c
     client/retry.c
+    client/shard_filter.c
     client/survey.c
     commands/acls.c
     commands/backup.c
@@ -78,6 +79,7 @@ add_executable(rosterctl
     commands/seek_plan.c
     commands/seek_report.c
     commands/shard_describe.c
+    commands/shard_order.c
     commands/shard_owners.c
     commands/shard_holders.c
     commands/shard_lineage.c

@@ -1,6 +1,9 @@
 #include "server/admin/routes/topic_page.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
+#include "server/admin/group_topics.h"
+#include "server/core/state/ranges/ranges.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/exchange.h"
@@ -53,21 +56,34 @@ static bool is_listed(struct exchange *exchange, const struct topic *topic, int3
     return search_finds(exchange->query.search, name, exchange->yield);
 }
 
+/* The partitions that the parameter "shard" leaves. */
+static struct range range_of(const struct exchange *exchange, const struct topic *topic)
+{
+    if (span_is_null(exchange->query.shard)) {
+        return (struct range){topic->id, 0, topic->partitions_count};
+    }
+    int32_t partition = group_topics_find_shard(exchange, topic);
+    if (partition < 0) {
+        return (struct range){topic->id, 0, 0};
+    }
+    return (struct range){topic->id, partition, 1};
+}
+
 /* May yield. */
 static int64_t count_partitions(struct exchange *exchange, const struct topic *topic)
 {
+    struct range range = range_of(exchange, topic);
     bool may_have_vacancies = exchange->query.is_named && topic->labels != NULL;
     if (exchange->query.search == NULL && !may_have_vacancies) {
-        return topic->partitions_count;
+        return range.count;
     }
-    uint64_t id = topic->id;
     int64_t total = 0;
-    for (int32_t i = 0; topic != NULL && i < topic->partitions_count; i++) {
+    for (int32_t i = range.first; topic != NULL && i < ranges_end_of(range); i++) {
         if (is_listed(exchange, topic, i)) {
             total++;
         }
         yield_steps(exchange->yield, 1);
-        topic = state_topic_by_id(exchange_state(exchange), id);
+        topic = state_topic_by_id(exchange_state(exchange), range.topic);
     }
     return total;
 }
@@ -83,8 +99,9 @@ void topic_page_respond(struct exchange *exchange,
     }
 
     uint64_t id = topic->id;
-    uint64_t at = exchange->query.after[0];
-    uint64_t count = (uint64_t)topic->partitions_count;
+    struct range range = range_of(exchange, topic);
+    uint64_t at = max(exchange->query.after[0], (uint64_t)range.first);
+    uint64_t end = (uint64_t)ranges_end_of(range);
     struct buf *out = respond_begin_json(exchange);
     topic_page_write_head(exchange, topic);
     /* Read before the first yield, so that the version is never newer than an item. */
@@ -95,7 +112,7 @@ void topic_page_respond(struct exchange *exchange,
     }
     json_writer_set_array(out, key);
     int32_t found = 0;
-    for (; at < count && found < exchange->query.limit; at++) {
+    for (; at < end && found < exchange->query.limit; at++) {
         if (topic == NULL) {
             break; /* it was deleted during the last yield */
         }
@@ -106,5 +123,5 @@ void topic_page_respond(struct exchange *exchange,
         page_yield(exchange);
         topic = state_topic_by_id(exchange_state(exchange), id);
     }
-    page_respond(exchange, at < count, at, 0);
+    page_respond(exchange, at < end, at, 0);
 }

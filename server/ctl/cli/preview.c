@@ -7,7 +7,7 @@
 #include "rpc/base/shell.h"
 #include "server/ctl/cli/json_items.h"
 #include "server/ctl/cli/terminal.h"
-#include "server/ctl/client/client.h"
+#include "server/ctl/client/shard_filter.h"
 
 enum { NAMED_GROUPS = 10 };
 
@@ -176,8 +176,13 @@ enum ctl_status preview_shard_deletion(struct ctl *ctl, const char *topic, int c
     json_t *shards = json_object();
     struct topic_groups groups = topic_groups_of(ctl);
     char *path = client_path("/v1/topics/", topic, "/shards");
+    struct shard_filter filter = {path, "shards", .ids = json_object()};
+    for (int i = 0; i < count; i++) {
+        shard_filter_add(filter.ids, topic, names[i]);
+    }
     enum ctl_status status =
-        client_visit_pages(ctl->client, path, (struct client_visitor){index_shards, shards});
+        shard_filter_visit(ctl->client, filter, (struct client_visitor){index_shards, shards});
+    json_decref(filter.ids);
     free(path);
     if (status == CTL_OK && !ctl->is_forced) {
         status = check_not_listed(shards, count, names);

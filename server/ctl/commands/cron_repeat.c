@@ -10,6 +10,7 @@
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/seek_plan.h"
 #include "server/ctl/commands/shard_describe.h"
+#include "server/ctl/commands/shard_order.h"
 #include "server/ctl/work/cron.h"
 #include "server/ctl/work/cron_job.h"
 #include "server/system/clock.h"
@@ -27,11 +28,11 @@ static enum ctl_status fetch_rows(struct ctl *ctl,
         return status;
     }
 
-    /* The default order is by status, which may change between two pages. */
-    char *path = client_path("/v1/groups/", group, "/shards?sort=name");
+    char *path = client_path("/v1/groups/", group, "/shards?sort=partition");
     json_t *response;
     enum ctl_status status = client_pages(ctl->client, path, "shards", &response);
     *rows = json_incref(json_object_get(response, "shards"));
+    shard_order_by_name(*rows);
     json_decref(response);
     free(path);
     return status;

@@ -8,7 +8,7 @@
 #include "server/ctl/cli/input.h"
 #include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/preview.h"
-#include "server/ctl/client/client.h"
+#include "server/ctl/client/shard_filter.h"
 #include "server/ctl/commands/offsets_csv.h"
 #include "server/ctl/commands/offsets_json.h"
 #include "server/ctl/commands/seek_plan.h"
@@ -45,13 +45,14 @@ static bool read_file(const char *name, const char *group, const struct offsets_
     return is_valid;
 }
 
-/* Appends the rows of the group's present offsets to [rows]. A missing group has none. */
-static enum ctl_status fetch_present(struct ctl *ctl, const char *group, json_t *rows)
+/* Appends the rows of the group's present offsets to [rows]. A missing group has none. [ids] is
+ * as in a shard_filter. */
+static enum ctl_status fetch_present(struct ctl *ctl, const char *group, json_t *ids, json_t *rows)
 {
     json_t *response = NULL;
     char *path = client_path("/v1/groups/", group, "/offsets");
-    enum ctl_status status =
-        client_pages_ignoring(ctl->client, path, "offsets", "GROUP_ID_NOT_FOUND", &response);
+    struct shard_filter filter = {path, "offsets", "GROUP_ID_NOT_FOUND", .ids = ids};
+    enum ctl_status status = shard_filter_pages(ctl->client, filter, &response);
     json_array_extend(rows, json_object_get(response, "offsets"));
     json_decref(response);
     free(path);
@@ -102,7 +103,9 @@ static enum ctl_status plan_rewinds(struct ctl *ctl,
                                     const struct offsets_file *file)
 {
     json_t *present = json_array();
-    enum ctl_status status = fetch_present(ctl, group, present);
+    json_t *ids = seek_plan_ids(file->at_start);
+    enum ctl_status status = fetch_present(ctl, group, ids, present);
+    json_decref(ids);
     json_t *planned = index_by_shard(file->plan);
     json_t *at_start = index_by_shard(file->at_start);
     for (size_t i = 0; i < json_array_size(present); i++) {
@@ -206,7 +209,7 @@ static enum ctl_status import_starts(struct ctl *ctl,
                                      json_t *started)
 {
     json_t *present = json_array();
-    enum ctl_status status = fetch_present(ctl, group, present);
+    enum ctl_status status = fetch_present(ctl, group, NULL, present);
     if (status == CTL_OK) {
         warn_of_kept_offsets(present, plan, started);
         drop_started(present, started);
@@ -236,7 +239,7 @@ static enum ctl_status find_earlier_starts(struct ctl *ctl,
 {
     json_t *starts = index_by_topic(started);
     json_t *present = json_array();
-    enum ctl_status status = fetch_present(ctl, group, present);
+    enum ctl_status status = fetch_present(ctl, group, NULL, present);
     for (size_t i = 0; i < json_array_size(present); i++) {
         const json_t *row = json_array_get(present, i);
         json_t *start = json_object_get(starts, ctl_text(row, "topic"));

@@ -7,7 +7,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/shell.h"
 #include "server/ctl/cli/instant.h"
-#include "server/ctl/client/client.h"
+#include "server/ctl/client/shard_filter.h"
 #include "server/ctl/commands/seek_plan.h"
 #include "server/system/clock.h"
 
@@ -17,6 +17,7 @@ struct seek {
     enum { TO_OFFSET, TO_START, TO_END, TO_TIME, TO_CURSOR, TO_START_TIME, TO_REOPEN } to;
     json_int_t number; /* the offset, or the time in milliseconds since 1970 */
     json_t *plan;
+    json_t *named;    /* by topic, the ids of a shard_filter; a topic without any is read whole */
     json_t *reported; /* offsets from Kafka's brokers, by topic */
     json_t *listings; /* by topic, see fetch_listing() */
     json_t *streams;  /* by topic, an object whose keys are the names of its stream shards */
@@ -57,6 +58,20 @@ static char *offsets_path(const struct seek *seek, const char *collection, const
         snprintf(after, sizeof after, "/offsets?timestamp_ms=%lld", (long long)seek->number);
     }
     return client_path(collection, name, after);
+}
+
+/* Gets a list with at least those shards of [topic] that the command names. [topic] may be NULL. */
+static enum ctl_status fetch_named(const struct seek *seek,
+                                   const char *topic,
+                                   const char *path,
+                                   const char *items,
+                                   json_t **response)
+{
+    struct shard_filter filter = {.path = path, .items = items, .expects_each = true};
+    if (topic != NULL) {
+        filter.ids = json_object_get(seek->named, topic);
+    }
+    return shard_filter_pages(seek->ctl->client, filter, response);
 }
 
 /* Has the leader query the brokers for all partitions of the topic, unless it has done so. */
@@ -122,7 +137,7 @@ static enum ctl_status fetch_stream_shards(struct seek *seek, const json_t *row,
 
     json_t *response;
     char *path = client_path("/v1/topics/", topic, "/shards");
-    enum ctl_status status = client_pages(seek->ctl->client, path, "shards", &response);
+    enum ctl_status status = fetch_named(seek, topic, path, "shards", &response);
     const json_t *shards = json_object_get(response, "shards");
     *names = json_object();
     for (size_t i = 0; i < json_array_size(shards); i++) {
@@ -235,24 +250,24 @@ static enum ctl_status add_row(struct seek *seek, const json_t *row)
     return CTL_REJECTED;
 }
 
-/* Gets a row for each partition of the group's topics. */
-static enum ctl_status fetch_group_rows(const struct seek *seek, json_t **rows)
+/* Gets the group's rows, as fetch_rows() does. */
+static enum ctl_status fetch_group_rows(const struct seek *seek, const char *topic, json_t **rows)
 {
     json_t *response;
     char *path = offsets_path(seek, "/v1/groups/", seek->group);
-    enum ctl_status status = client_pages(seek->ctl->client, path, "offsets", &response);
+    enum ctl_status status = fetch_named(seek, topic, path, "offsets", &response);
     *rows = json_incref(json_object_get(response, "offsets"));
     json_decref(response);
     free(path);
     return status;
 }
 
-/* Gets a row for each partition of [topic], in the form of the group's rows. */
+/* Gets the rows of [topic] itself, in the form of the group's rows. */
 static enum ctl_status fetch_topic_rows(const struct seek *seek, const char *topic, json_t **rows)
 {
     json_t *response;
     char *path = client_path("/v1/topics/", topic, "");
-    enum ctl_status status = client_pages(seek->ctl->client, path, "partitions", &response);
+    enum ctl_status status = fetch_named(seek, topic, path, "partitions", &response);
     *rows = json_incref(json_object_get(response, "partitions"));
     for (size_t i = 0; i < json_array_size(*rows); i++) {
         json_t *row = json_array_get(*rows, i);
@@ -264,12 +279,13 @@ static enum ctl_status fetch_topic_rows(const struct seek *seek, const char *top
     return status;
 }
 
-/* [topic] NULL: all topics of the group. [*rows] may include other topics. */
+/* Gets a row for each shard that the command names in [topic], or in all topics of the group if
+ * that is NULL. [*rows] may include other shards and topics. */
 static enum ctl_status fetch_rows(struct seek *seek, const char *topic, json_t **rows)
 {
     bool needs_committed = seek->to == TO_REOPEN || seek->ctl->group_seek.is_only_below_start;
     if (topic == NULL || needs_committed) {
-        return fetch_group_rows(seek, rows);
+        return fetch_group_rows(seek, topic, rows);
     }
     enum ctl_status status = fetch_topic_rows(seek, topic, rows);
     if (status != CTL_OK) {
@@ -283,7 +299,7 @@ static enum ctl_status fetch_rows(struct seek *seek, const char *topic, json_t *
     /* Roster's own topics have no records, so only the group knows where it was at a time. */
     if (seek->to == TO_TIME && !is_upstream(json_array_get(*rows, 0))) {
         json_decref(*rows);
-        return fetch_group_rows(seek, rows);
+        return fetch_group_rows(seek, topic, rows);
     }
     return CTL_OK;
 }
@@ -338,17 +354,48 @@ static void explain_empty(const struct seek *seek,
     }
 }
 
-/* [scope]: TOPIC, TOPIC/SHARD, or TOPIC:SHARD as for Kafka's tool; NULL: all topics of the group.
- */
+/* [scope]: TOPIC, TOPIC/SHARD, or TOPIC:SHARD as for Kafka's tool. Returns the topic, which the
+ * caller frees. [*shard] is NULL if the scope has none. */
+static char *split_scope(const char *scope, const char **shard)
+{
+    size_t len = strcspn(scope, "/:");
+    char *topic = strndup(scope, len);
+    ensure(topic != NULL);
+    *shard = scope[len] != '\0' ? scope + len + 1 : NULL;
+    return topic;
+}
+
+/* Returns a new object for [seek->named]. */
+static json_t *index_scopes(int count, char **scopes)
+{
+    json_t *named = json_object();
+    if (count > SHARD_FILTER_MAX) {
+        return named;
+    }
+    for (int i = 0; i < count; i++) {
+        const char *shard;
+        char *topic = split_scope(scopes[i], &shard);
+        if (shard == NULL) {
+            json_object_set_new_nocheck(named, topic, json_null());
+        } else if (json_object_get(named, topic) == NULL) {
+            json_object_set_new_nocheck(named, topic, json_object());
+        }
+        json_t *ids = json_object_get(named, topic);
+        if (json_is_object(ids)) {
+            shard_filter_add(ids, topic, shard);
+        }
+        free(topic);
+    }
+    return named;
+}
+
+/* [scope]: as for split_scope(), or NULL for all topics of the group. */
 static enum ctl_status add_scope(struct seek *seek, const char *scope)
 {
     char *topic = NULL;
     const char *shard = NULL;
     if (scope != NULL) {
-        size_t len = strcspn(scope, "/:");
-        topic = strndup(scope, len);
-        ensure(topic != NULL);
-        shard = scope[len] != '\0' ? scope + len + 1 : NULL;
+        topic = split_scope(scope, &shard);
     }
 
     size_t before = json_array_size(seek->plan);
@@ -381,6 +428,7 @@ static enum ctl_status add_scope(struct seek *seek, const char *scope)
 static enum ctl_status plan_and_run(struct seek *seek, int scopes_count, char **scopes)
 {
     seek->plan = json_array();
+    seek->named = index_scopes(scopes_count, scopes);
     seek->reported = json_object();
     seek->listings = json_object();
     seek->streams = json_object();
@@ -397,6 +445,7 @@ static enum ctl_status plan_and_run(struct seek *seek, int scopes_count, char **
         status = CTL_REJECTED;
     }
     /* These are larger than the plan, so running it can reuse their memory. */
+    json_decref(seek->named);
     json_decref(seek->reported);
     json_decref(seek->listings);
     json_decref(seek->streams);

@@ -5,7 +5,7 @@
 
 #include "server/core/state/topic/label_list.h"
 #include "server/ctl/cli/terminal.h"
-#include "server/ctl/client/client.h"
+#include "server/ctl/client/shard_filter.h"
 #include "server/ctl/commands/named_shards.h"
 #include "server/ctl/manifest/manifest.h"
 
@@ -64,14 +64,23 @@ static void take_shards(void *labels_by_name, json_t *page)
     }
 }
 
-enum ctl_status requirements_fetch(struct client *client, const char *topic, json_t *labels_by_name)
+/* [ids] is as in a shard_filter. */
+static enum ctl_status fetch_labels(struct client *client,
+                                    const char *topic,
+                                    json_t *ids,
+                                    json_t *labels_by_name)
 {
     char *path = client_path("/v1/topics/", topic, "/shards");
+    struct shard_filter filter = {path, "shards", "UNKNOWN_TOPIC_OR_PARTITION", .ids = ids};
     enum ctl_status status =
-        client_visit_pages_ignoring(client, path, "UNKNOWN_TOPIC_OR_PARTITION",
-                                    (struct client_visitor){take_shards, labels_by_name});
+        shard_filter_visit(client, filter, (struct client_visitor){take_shards, labels_by_name});
     free(path);
     return status;
+}
+
+enum ctl_status requirements_fetch(struct client *client, const char *topic, json_t *labels_by_name)
+{
+    return fetch_labels(client, topic, nullptr, labels_by_name);
 }
 
 /* ---- The guard ---- */
@@ -190,7 +199,11 @@ enum ctl_status requirements_guard_merge(struct ctl *ctl,
                                          const char *second)
 {
     json_t *current = json_object();
-    enum ctl_status status = requirements_fetch(ctl->client, topic, current);
+    json_t *ids = json_object();
+    shard_filter_add(ids, topic, first);
+    shard_filter_add(ids, topic, second);
+    enum ctl_status status = fetch_labels(ctl->client, topic, ids, current);
+    json_decref(ids);
     json_t *a = json_object_get(current, first);
     json_t *b = json_object_get(current, second);
     /* Otherwise the child can run wherever one of its parents does. */

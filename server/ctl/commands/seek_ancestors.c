@@ -3,8 +3,9 @@
 #include <stdlib.h>
 
 #include "rpc/base/memory.h"
-#include "server/ctl/client/client.h"
+#include "server/ctl/client/shard_filter.h"
 #include "server/ctl/commands/named_shards.h"
+#include "server/ctl/commands/seek_plan.h"
 
 /* Returns a new object that maps each topic of [rows] to an object of its rows by partition. */
 static json_t *index_rows(const json_t *rows)
@@ -91,18 +92,89 @@ static void add_related(void *shards, json_t *page)
     }
 }
 
+/* Puts the [found] shards at their partitions in [shards], and returns the ids of their parents
+ * that are not there yet. A deleted parent has no name, so its id finds nothing. */
+static json_t *add_generation(json_t *shards, const char *topic, const json_t *found)
+{
+    size_t i;
+    json_t *shard;
+    json_array_foreach(found, i, shard)
+    {
+        size_t partition = (size_t)ctl_integer(shard, "partition");
+        while (json_array_size(shards) <= partition) {
+            json_array_append(shards, json_null());
+        }
+        json_array_set(shards, partition, shard);
+    }
+
+    json_t *ids = json_object();
+    json_array_foreach(found, i, shard)
+    {
+        const json_t *parents = json_object_get(shard, "parents");
+        for (size_t k = 0; k < json_array_size(parents); k++) {
+            size_t parent = (size_t)json_integer_value(json_array_get(parents, k));
+            const char *name =
+                json_string_value(json_array_get(json_object_get(shard, "parent_names"), k));
+            if (!json_is_object(json_array_get(shards, parent))) {
+                shard_filter_add(ids, topic, name == NULL ? "" : name);
+            }
+        }
+    }
+    return ids;
+}
+
+/* Looks up the [sought] shards and their ancestors, generation by generation. Leaves [shards] empty
+ * if that takes more than [*lookups_left]. */
+static enum ctl_status look_up_ancestry(struct ctl *ctl,
+                                        const char *topic,
+                                        json_t *sought,
+                                        size_t *lookups_left,
+                                        json_t *shards)
+{
+    char *path = client_path("/v1/topics/", topic, "/shards?named=true");
+    struct shard_filter filter = {path, "shards", .ids = json_object(), .expects_each = true};
+    const char *partition;
+    const json_t *row;
+    json_object_foreach(sought, partition, row)
+    {
+        shard_filter_add(filter.ids, topic, seek_plan_shard(row));
+    }
+
+    enum ctl_status status = CTL_OK;
+    while (json_object_size(filter.ids) > 0) {
+        json_t *response = NULL;
+        if (json_object_size(filter.ids) <= *lookups_left) {
+            *lookups_left -= json_object_size(filter.ids);
+            status = shard_filter_try(ctl->client, filter, &response);
+        }
+        if (response == NULL) {
+            json_array_clear(shards);
+            break;
+        }
+        json_decref(filter.ids);
+        filter.ids = add_generation(shards, topic, json_object_get(response, "shards"));
+        json_decref(response);
+    }
+    json_decref(filter.ids);
+    free(path);
+    return status;
+}
+
 /* Appends to [candidates] the ancestors in [topic] that a group without offsets would read. */
 static enum ctl_status find_candidates(struct ctl *ctl,
                                        const char *topic,
-                                       const json_t *sought,
+                                       json_t *sought,
+                                       size_t *lookups_left,
                                        json_t *candidates)
 {
     json_t *shards = json_array();
-    char *path = client_path("/v1/topics/", topic, "/shards");
-    enum ctl_status status =
-        client_visit_pages_ignoring(ctl->client, path, "UNKNOWN_TOPIC_OR_PARTITION",
-                                    (struct client_visitor){add_related, shards});
-    free(path);
+    enum ctl_status status = look_up_ancestry(ctl, topic, sought, lookups_left, shards);
+    if (status == CTL_OK && json_array_size(shards) == 0) {
+        char *path = client_path("/v1/topics/", topic, "/shards");
+        status = client_visit_pages_ignoring(ctl->client, path, "UNKNOWN_TOPIC_OR_PARTITION",
+                                             (struct client_visitor){add_related, shards});
+        free(path);
+    }
 
     bool *is_marked = mark_ancestry(shards, sought);
     for (size_t p = 0; p < json_array_size(shards); p++) {
@@ -124,8 +196,10 @@ static enum ctl_status add_unconsumed(struct ctl *ctl,
 {
     json_t *response;
     char *path = client_path("/v1/groups/", report->group, "/offsets");
-    enum ctl_status status =
-        client_pages_ignoring(ctl->client, path, "offsets", "GROUP_ID_NOT_FOUND", &response);
+    struct shard_filter filter = {path, "offsets", "GROUP_ID_NOT_FOUND",
+                                  .ids = seek_plan_ids(candidates)};
+    enum ctl_status status = shard_filter_pages(ctl->client, filter, &response);
+    json_decref(filter.ids);
     free(path);
 
     json_t *positions = index_rows(json_object_get(response, "offsets"));
@@ -150,12 +224,13 @@ enum ctl_status seek_ancestors_find(struct ctl *ctl, const struct seek_report *r
     json_t *topics = index_rows(report->rows);
     json_t *candidates = json_array();
     enum ctl_status status = CTL_OK;
+    size_t lookups_left = SHARD_FILTER_MAX;
     const char *topic;
     json_t *sought;
     json_object_foreach(topics, topic, sought)
     {
         if (status == CTL_OK && !includes_ancestors(sought)) {
-            status = find_candidates(ctl, topic, sought, candidates);
+            status = find_candidates(ctl, topic, sought, &lookups_left, candidates);
         }
     }
 

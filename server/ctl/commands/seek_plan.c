@@ -13,7 +13,7 @@
 #include "server/ctl/cli/interrupt.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
-#include "server/ctl/client/client.h"
+#include "server/ctl/client/shard_filter.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/named_shards.h"
 #include "server/ctl/commands/seek_ancestors.h"
@@ -49,6 +49,16 @@ bool seek_plan_has_names(const json_t *plan)
         }
     }
     return false;
+}
+
+json_t *seek_plan_ids(const json_t *rows)
+{
+    json_t *ids = json_object();
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        shard_filter_add(ids, ctl_text(row, "topic"), seek_plan_shard(row));
+    }
+    return ids;
 }
 
 const char *seek_plan_cursor(const json_t *row)
@@ -175,13 +185,40 @@ static bool uses_names(const json_t *plan, const json_t *described)
 
 /* ---- Retired shards ---- */
 
+/* Returns the ids of the plan's shards in [topic], or NULL if it needs the whole list. */
+static json_t *ids_in_topic(const json_t *plan, const char *topic)
+{
+    if (json_array_size(plan) > SHARD_FILTER_MAX) {
+        return NULL;
+    }
+    json_t *ids = json_object();
+    for (size_t i = 0; i < json_array_size(plan); i++) {
+        const json_t *row = json_array_get(plan, i);
+        if (!ctl_text_is(row, "topic", topic)) {
+            continue;
+        }
+        if (json_object_get(row, "name") == NULL) {
+            json_decref(ids);
+            return NULL; /* the filter would take the number for another shard's name */
+        }
+        shard_filter_add(ids, topic, seek_plan_shard(row));
+    }
+    return ids;
+}
+
 /* Adds the topic to [retired], as {"name": {NAME: true}, "partition": {NUMBER: true}}. For a
  * stream, "live" has the names of the shards that are not deleted. */
-static enum ctl_status fetch_retired(struct ctl *ctl, const char *topic, json_t *retired)
+static enum ctl_status fetch_retired(struct ctl *ctl,
+                                     const json_t *plan,
+                                     const char *topic,
+                                     json_t *retired)
 {
     json_t *response;
     char *path = client_path("/v1/topics/", topic, "/shards");
-    enum ctl_status status = client_pages(ctl->client, path, "shards", &response);
+    struct shard_filter filter = {path, "shards", .ids = ids_in_topic(plan, topic),
+                                  .expects_each = true};
+    enum ctl_status status = shard_filter_pages(ctl->client, filter, &response);
+    json_decref(filter.ids);
     json_t *names = json_object();
     json_t *numbers = json_object();
     json_t *live = json_object();
@@ -231,7 +268,7 @@ static enum ctl_status drop_retired(struct ctl *ctl, json_t *plan)
         json_t *row = json_array_get(rows, i);
         const char *topic = ctl_text(row, "topic");
         if (json_object_get(retired, topic) == NULL) {
-            status = fetch_retired(ctl, topic, retired);
+            status = fetch_retired(ctl, rows, topic, retired);
         }
         if (!is_retired(json_object_get(retired, topic), row)) {
             json_array_append(plan, row);

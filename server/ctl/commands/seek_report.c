@@ -6,9 +6,10 @@
 #include "server/ctl/cli/suggestion.h"
 #include "server/ctl/cli/table.h"
 #include "server/ctl/cli/terminal.h"
-#include "server/ctl/client/client.h"
+#include "server/ctl/client/shard_filter.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/seek_plan.h"
+#include "server/ctl/commands/shard_order.h"
 
 /* As seek_plan_cursor(), for the position that the seek replaces. */
 static const char *previous_cursor(const json_t *item)
@@ -181,43 +182,94 @@ static void print_table(const char *group, const json_t *plan)
     table_close(&table);
 }
 
+struct owners_search {
+    json_t *sought; /* its keys are the seek's shards */
+    json_t *owners; /* by member id, an array of its other shards */
+};
+
+static void take_owners(void *ctx, json_t *page)
+{
+    const struct owners_search *search = ctx;
+    size_t i;
+    const json_t *row;
+    json_array_foreach(json_object_get(page, "shards"), i, row)
+    {
+        const json_t *owner = json_object_get(row, "owner");
+        if (json_is_object(owner) && ctl_is_true(search->sought, ctl_text(row, "shard"))) {
+            json_object_set_new(search->owners, ctl_text(owner, "member_id"), json_array());
+        }
+    }
+}
+
+static void take_other_shards(void *ctx, json_t *page)
+{
+    const struct owners_search *search = ctx;
+    size_t i;
+    const json_t *row;
+    json_array_foreach(json_object_get(page, "shards"), i, row)
+    {
+        json_t *others =
+            json_object_get(search->owners, ctl_text(json_object_get(row, "owner"), "member_id"));
+        if (others != NULL && !ctl_is_true(search->sought, ctl_text(row, "shard"))) {
+            json_array_append(others, json_object_get(row, "shard"));
+        }
+    }
+}
+
+/* [path] is that of all the group's shards. */
+static enum ctl_status find_other_shards(struct ctl *ctl,
+                                         const char *path,
+                                         struct owners_search *search)
+{
+    struct client_visitor visitor = {take_other_shards, search};
+    if (json_object_size(search->owners) > SHARD_FILTER_MAX) {
+        return client_visit_pages(ctl->client, path, visitor);
+    }
+    enum ctl_status status = CTL_OK;
+    char *query = client_path(path, "", "&member=");
+    const char *id;
+    const json_t *unused;
+    json_object_foreach(search->owners, id, unused)
+    {
+        if (status == CTL_OK) {
+            char *of_member = client_path(query, id, "");
+            status = client_visit_pages(ctl->client, of_member, visitor);
+            free(of_member);
+        }
+    }
+    free(query);
+    return status;
+}
+
 /* Fills [owners] with the owners of the seek's shards, each with an array of its other shards. */
 static enum ctl_status find_owners(struct ctl *ctl,
                                    const struct seek_report *report,
                                    json_t *owners)
 {
+    struct owners_search search = {.sought = json_object(), .owners = owners};
     size_t i;
-    json_t *row;
-    json_t *response;
-    json_t *sought = json_object(); /* its keys are the seek's shards */
-    char *path = client_path("/v1/groups/", report->group, "/shards");
-    enum ctl_status status = client_pages(ctl->client, path, "shards", &response);
+    const json_t *row;
     json_array_foreach(report->rows, i, row)
     {
         json_t *id = json_sprintf("%s/%s", ctl_text(row, "topic"), seek_plan_shard(row));
-        json_object_set_new(sought, json_string_value(id), id);
+        json_object_set_new(search.sought, json_string_value(id), json_true());
+        json_decref(id);
     }
 
-    json_array_foreach(json_object_get(response, "shards"), i, row)
+    char *path = client_path("/v1/groups/", report->group, "/shards?sort=partition");
+    struct shard_filter filter = {path, "shards", .ids = search.sought};
+    enum ctl_status status =
+        shard_filter_visit(ctl->client, filter, (struct client_visitor){take_owners, &search});
+    if (status == CTL_OK) {
+        status = find_other_shards(ctl, path, &search);
+    }
+    const char *id;
+    json_t *others;
+    json_object_foreach(owners, id, others)
     {
-        const json_t *owner = json_object_get(row, "owner");
-        if (json_is_object(owner) && json_object_get(sought, ctl_text(row, "shard")) != NULL) {
-            json_object_set_new(owners, ctl_text(owner, "member_id"), json_array());
-        }
+        shard_order_by_name(others);
     }
-
-    /* This needs a second pass, since an owner's other shards may precede the sought one. */
-    json_array_foreach(json_object_get(response, "shards"), i, row)
-    {
-        json_t *others =
-            json_object_get(owners, ctl_text(json_object_get(row, "owner"), "member_id"));
-        if (others != NULL && json_object_get(sought, ctl_text(row, "shard")) == NULL) {
-            json_array_append(others, json_object_get(row, "shard"));
-        }
-    }
-
-    json_decref(response);
-    json_decref(sought);
+    json_decref(search.sought);
     free(path);
     return status;
 }

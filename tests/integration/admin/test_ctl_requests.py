@@ -3,7 +3,7 @@
 import json
 import re
 
-from tests.harness import groups, worker_api
+from tests.harness import groups, http_api, worker_api
 from tests.harness.metrics import Metrics
 from tests.harness.programs import OK, REJECTED, rosterctl
 
@@ -31,6 +31,57 @@ class Requests(worker_api.Case):
         output, requests = self.ctl("group", "seek", "g", "--to", "0", "--force")
         self.assertEqual(len(re.findall("^g ", output, re.M)), 2 * len(topics))
         self.assertLess(requests, 10)
+
+    def test_a_few_shards_are_looked_up_by_name(self):
+        """Each list has 16 pages."""
+        self.begin()
+        file = self.cluster.directory / "file"
+        lines = [f"s{i}" for i in range(8000)] + ["child s0", "grandchild child"]
+        file.write_text("\n".join(lines))
+        self.ctl("shard", "sync-stream", "st", "cat", file)
+        self.ctl("shard", "create", "bots", *(f"s{i}" for i in range(8000)))
+        member = worker_api.Member(self.cluster, topics=["bots"])
+        self.ctl("group", "set", "g", "--max-shards", "3")
+        self.settle([member], [3])
+        first, *others = sorted(member.shards, key=lambda shard: int(shard.removeprefix("bots/s")))
+        row = {"topic": "bots", "name": "s7999", "offset": 0}
+        file.write_text(json.dumps({"offsets": [row], "at_start": [row | {"name": "s7998"}]}))
+
+        for line, expected in (
+            ("group seek g bots/s7999 --to 5 --execute", "The offsets are set"),
+            ("group seek g bots/s7999 bots/s7998 --to 0", "s7998"),
+            ("group seek g st/grandchild --to earliest --force", "first:\n  st/s0\n  st/child\n"),
+            ("group seek g st/s7 --to 2020-01-01T00:00Z --force", "2020-01-01"),
+            (f"group seek g {first} --to 0 --remove-owner", f"also loses {', '.join(others)}."),
+            (f"group import g {file} --skip-retired", "s7999"),
+            ("shard delete bots s1 nobody", "bots/nobody: unknown"),
+            ("shard merge bots s7001=1 s7002=1 --children both", ""),
+        ):
+            with self.subTest(line):
+                output, requests = self.ctl(*line.split())
+                self.assertIn(expected, output)
+                self.assertLess(requests, 16)
+
+    def test_ancestors_beyond_the_lookups_come_from_the_list(self):
+        """SHARD_FILTER_MAX includes the sought shard."""
+        self.begin()
+        file = self.cluster.directory / "file"
+        file.write_text("s0\n" + "".join(f"s{i + 1} s{i}\n" for i in range(32)))
+        self.ctl("shard", "sync-stream", "st", "cat", file)
+        for count in 31, 32:
+            output, _ = self.ctl("group", "seek", "g", f"st/s{count}", "--to", "0", "-o", "json")
+            names = [row["name"] for row in json.loads(output)["unfinished_ancestors"]]
+            self.assertEqual(names, [f"s{i}" for i in range(count)])
+
+    def test_a_topic_has_a_filter_for_one_shard(self):
+        self.begin()
+        for target, key in ("/v1/topics/jobs", "partitions"), ("/v1/topics/jobs/shards", "shards"):
+            for shard, partitions in ("2", [2]), ("jobs/2", [2]), ("4", []), ("other/2", []):
+                page = http_api.get(self.cluster, 1, f"{target}?shard={shard}").json
+                self.assertEqual([row["partition"] for row in page[key]], partitions)
+                self.assertIsNone(page["next"])
+        page = http_api.get(self.cluster, 1, "/v1/topics/jobs/shards?shard=2&total=true").json
+        self.assertEqual(page["total"], 1)
 
     def test_describe_lists_only_the_statuses_that_occur(self):
         self.begin(shards=1200)
