@@ -26,7 +26,11 @@ void json_items_extend(struct json_items *items, json_t *array)
     if (items->text.len > 0) {
         buf_put_u8(&items->text, ',');
     }
-    append_inside(&items->text, json_pack("[O]", array), "[\n  [", "\n  ]\n]");
+    if (items->inner == NULL) {
+        append_inside(&items->text, json_pack("[O]", array), "[\n  [", "\n  ]\n]");
+    } else {
+        append_inside(&items->text, json_pack("[[O]]", array), "[\n  [\n    [", "\n    ]\n  ]\n]");
+    }
     items->count += json_array_size(array);
 }
 
@@ -72,6 +76,21 @@ enum ctl_status json_items_print_list(struct client *client, const char *path, c
     return status;
 }
 
+static void print_items(const struct json_items *items)
+{
+    terminal_print("\n  \"%s\": ", items->key);
+    if (items->inner != NULL) {
+        terminal_print("{\n    \"%s\": ", items->inner);
+    }
+    terminal_print("[");
+    terminal_print_document(stdout, buf_span(&items->text));
+    if (items->inner != NULL) {
+        terminal_print("\n    ]\n  }");
+    } else {
+        terminal_print("\n  ]");
+    }
+}
+
 static void print_member(const char *key,
                          json_t *value,
                          const struct json_items *arrays,
@@ -79,9 +98,7 @@ static void print_member(const char *key,
 {
     for (size_t i = 0; i < count; i++) {
         if (strcmp(key, arrays[i].key) == 0 && arrays[i].text.len > 0) {
-            terminal_print("\n  \"%s\": [", key);
-            terminal_print_document(stdout, buf_span(&arrays[i].text));
-            terminal_print("\n  ]");
+            print_items(&arrays[i]);
             return;
         }
     }

@@ -9,7 +9,8 @@
 #include "server/ctl/ctl.h"
 
 struct json_items {
-    const char *key; /* of the array in its object */
+    const char *key;   /* of the array in its object */
+    const char *inner; /* if not NULL, [key] has an object with the array as this one member */
     struct buf text;
     size_t count;
 };

@@ -22,7 +22,7 @@ static json_t *index_rows(const json_t *rows)
     return topics;
 }
 
-/* Returns a new array with a flag for each of the topic's [shards]: whether it has a row in
+/* Returns a new array with a flag for each of the topic's [shards]: whether it has an entry in
  * [sought], or is an ancestor of one that has. */
 static bool *mark_ancestry(const json_t *shards, const json_t *sought)
 {
@@ -68,11 +68,11 @@ static bool is_consumed(const json_t *shard, const json_t *position)
 static bool includes_ancestors(json_t *sought)
 {
     const char *partition;
-    json_t *row;
-    json_object_foreach(sought, partition, row)
+    const json_t *name;
+    json_object_foreach(sought, partition, name)
     {
-        bool is_named = json_object_get(row, "name") != NULL;
-        if (is_named || (size_t)ctl_integer(row, "partition") >= json_object_size(sought)) {
+        if (json_is_string(name) ||
+            (size_t)seek_plan_number(partition) >= json_object_size(sought)) {
             return false;
         }
     }
@@ -134,10 +134,10 @@ static enum ctl_status look_up_ancestry(struct ctl *ctl,
     char *path = client_path("/v1/topics/", topic, "/shards?named=true");
     struct shard_filter filter = {path, "shards", .ids = json_object(), .expects_each = true};
     const char *partition;
-    const json_t *row;
-    json_object_foreach(sought, partition, row)
+    const json_t *name;
+    json_object_foreach(sought, partition, name)
     {
-        shard_filter_add(filter.ids, topic, seek_plan_shard(row));
+        shard_filter_add(filter.ids, topic, seek_report_shard(partition, name));
     }
 
     enum ctl_status status = CTL_OK;
@@ -221,13 +221,12 @@ static enum ctl_status add_unconsumed(struct ctl *ctl,
 
 enum ctl_status seek_ancestors_find(struct ctl *ctl, const struct seek_report *report)
 {
-    json_t *topics = index_rows(report->rows);
     json_t *candidates = json_array();
     enum ctl_status status = CTL_OK;
     size_t lookups_left = SHARD_FILTER_MAX;
     const char *topic;
     json_t *sought;
-    json_object_foreach(topics, topic, sought)
+    json_object_foreach(report->rows.shards, topic, sought)
     {
         if (status == CTL_OK && !includes_ancestors(sought)) {
             status = find_candidates(ctl, topic, sought, &lookups_left, candidates);
@@ -238,6 +237,5 @@ enum ctl_status seek_ancestors_find(struct ctl *ctl, const struct seek_report *r
         status = add_unconsumed(ctl, report, candidates);
     }
     json_decref(candidates);
-    json_decref(topics);
     return status;
 }

@@ -41,16 +41,6 @@ const char *seek_plan_shard(const json_t *row)
     return ctl_text(row, json_object_get(row, "name") != NULL ? "name" : "partition");
 }
 
-bool seek_plan_has_names(const json_t *plan)
-{
-    for (size_t i = 0; i < json_array_size(plan); i++) {
-        if (json_object_get(json_array_get(plan, i), "name") != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
 json_t *seek_plan_ids(const json_t *rows)
 {
     json_t *ids = json_object();
@@ -131,41 +121,20 @@ static bool drop_repeated(json_t *plan)
 
 /* One row may have a shard's name, and another its number. The node notices that only if they are
  * in the same batch. */
-static bool names_each_once(const json_t *plan)
+static bool names_each_once(const struct seek_rows *rows)
 {
-    json_t *seen = json_object();
-    bool is_valid = true;
-    for (size_t i = 0; i < json_array_size(plan) && is_valid; i++) {
-        char key[PLACE_BYTES];
-        const char *name = json_string_value(json_object_get(json_array_get(plan, i), "name"));
-        if (name == NULL) {
-            continue;
-        }
-        snprintf(key, sizeof key, "%s/%s", ctl_text(json_array_get(plan, i), "topic"), name);
-        is_valid = json_object_get(seen, key) == NULL;
-        json_object_set_new(seen, key, json_true());
-        if (!is_valid) {
-            ctl_error("%s is listed both by name and by number; remove one. Nothing was changed.",
-                      key);
-        }
+    if (rows->repeated != NULL) {
+        ctl_error("%s is listed both by name and by number; remove one. Nothing was changed.",
+                  json_string_value(rows->repeated));
     }
-    json_decref(seen);
-    return is_valid;
+    return rows->repeated == NULL;
 }
 
 /* A named shard's number depends on the order in which the shards were created, and is reused. So
- * a file from another cluster or time would give one shard the offset of another. [described] are
- * the rows of a dry run, which have the names. */
-static bool uses_names(const json_t *plan, const json_t *described)
+ * a file from another cluster or time would give one shard the offset of another. [named_topics]
+ * is from a dry run. */
+static bool uses_names(const json_t *plan, const json_t *named_topics)
 {
-    json_t *named_topics = json_object();
-    for (size_t i = 0; i < json_array_size(described); i++) {
-        const json_t *row = json_array_get(described, i);
-        if (json_object_get(row, "name") != NULL) {
-            json_object_set_new(named_topics, ctl_text(row, "topic"), json_true());
-        }
-    }
-
     bool is_valid = true;
     for (size_t i = 0; i < json_array_size(plan) && is_valid; i++) {
         const json_t *row = json_array_get(plan, i);
@@ -179,7 +148,6 @@ static bool uses_names(const json_t *plan, const json_t *described)
                 topic, ctl_text(row, "partition"));
         }
     }
-    json_decref(named_topics);
     return is_valid;
 }
 
@@ -455,7 +423,8 @@ static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct 
     char *path = client_path("/v1/groups/", report->group, "/seek");
     enum ctl_status status = CTL_OK;
     bool is_dry_run = !report->is_done;
-    json_array_clear(report->rows);
+    seek_report_close_rows(&report->rows);
+    report->rows = seek_report_new_rows();
     for (size_t sent = 0; sent < json_array_size(plan) && status == CTL_OK;) {
         if (interrupt_is_requested()) {
             status = CTL_UNKNOWN;
@@ -479,7 +448,7 @@ static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct 
             status = await_end(ctl, report->group, EXPIRY_GRACE_MS, &seek);
         }
         if (status == CTL_OK) {
-            json_array_extend(report->rows, json_object_get(seek, "offsets"));
+            seek_report_add(ctl, report, json_object_get(seek, "offsets"));
         }
 
         sent += json_array_size(batch);
@@ -519,11 +488,12 @@ static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_
     interrupt_defer();
     report->is_done = true;
     enum ctl_status status = send_batches(ctl, plan, report);
-    size_t done = json_array_size(report->rows);
+    size_t done = report->rows.count;
 
     /* The server does not report deleted shards, and finishing an unlisted shard may get it deleted
      * at once. The group will not read such a shard, which is what the plan asks for. */
-    bool is_complete = status == CTL_OK && count_unfinished(report->rows) == count_unfinished(plan);
+    bool is_complete =
+        status == CTL_OK && done - report->rows.finished_count == count_unfinished(plan);
     if (done > 0 || is_complete) {
         seek_report_print(ctl, report); /* a second run would no longer see the old offsets */
         fflush(stdout);
@@ -568,10 +538,10 @@ static enum ctl_status validate(struct ctl *ctl, json_t *plan, struct seek_repor
     if (status != CTL_OK) {
         return status;
     }
-    if (!names_each_once(report->rows)) {
+    if (!names_each_once(&report->rows)) {
         return CTL_USAGE;
     }
-    if (!ctl->group_seek.allows_numbers && !uses_names(plan, report->rows)) {
+    if (!ctl->group_seek.allows_numbers && !uses_names(plan, report->rows.named_topics)) {
         return CTL_USAGE;
     }
     return CTL_OK;
@@ -579,43 +549,31 @@ static enum ctl_status validate(struct ctl *ctl, json_t *plan, struct seek_repor
 
 enum ctl_status seek_plan_check(struct ctl *ctl, const char *group, json_t *plan)
 {
-    struct seek_report report = {.group = group, .rows = json_array()};
+    struct seek_report report = {.group = group};
     enum ctl_status status = validate(ctl, plan, &report);
-    json_decref(report.rows);
+    seek_report_close_rows(&report.rows);
     return status;
 }
 
 /* [rows] are those of a dry run. */
-static void warn_of_exceeded_ends(const json_t *rows)
+static void warn_of_exceeded_ends(const struct seek_rows *rows)
 {
-    const json_t *first = NULL;
-    size_t count = 0;
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-        if (json_object_get(row, "exceeded_end") == NULL) {
-            continue;
-        }
-        if (first == NULL) {
-            first = row;
-        }
-        count++;
-    }
+    const json_t *first = rows->first_exceeded;
     if (first != NULL) {
         ctl_error(
             "offsets beyond their shard's reported end: %zu, such as %lld in %s/%s, which ends at "
             "%lld. Unless that end is stale, the group skips future work.",
-            count, (long long)ctl_integer(first, "offset"), ctl_text(first, "topic"),
+            rows->exceeded_count, (long long)ctl_integer(first, "offset"), ctl_text(first, "topic"),
             seek_plan_shard(first), (long long)ctl_integer(first, "exceeded_end"));
     }
 }
 
 enum ctl_status seek_plan_run(struct ctl *ctl, const char *group, json_t *plan)
 {
-    struct seek_report report = {
-        .group = group, .rows = json_array(), .unfinished_ancestors = json_array()};
+    struct seek_report report = {.group = group, .unfinished_ancestors = json_array()};
     enum ctl_status status = validate(ctl, plan, &report);
     if (status == CTL_OK) {
-        warn_of_exceeded_ends(report.rows);
+        warn_of_exceeded_ends(&report.rows);
         status = seek_ancestors_find(ctl, &report);
     }
     if (status == CTL_OK && ctl->executes) {
@@ -630,7 +588,7 @@ enum ctl_status seek_plan_run(struct ctl *ctl, const char *group, json_t *plan)
         group_members_warn_of_racks(ctl->client, group, policy);
     }
     json_decref(report.unfinished_ancestors);
-    json_decref(report.rows);
+    seek_report_close_rows(&report.rows);
     return status;
 }
 
@@ -639,11 +597,11 @@ enum ctl_status seek_plan_apply(struct ctl *ctl,
                                 const json_t *plan,
                                 size_t *done_count)
 {
-    struct seek_report report = {.group = group, .rows = json_array(), .is_done = true};
+    struct seek_report report = {.group = group, .is_done = true};
     interrupt_defer(); /* so that the caller can still report the batches that are done */
     enum ctl_status status = send_batches(ctl, plan, &report);
-    *done_count = json_array_size(report.rows);
-    json_decref(report.rows);
+    *done_count = report.rows.count;
+    seek_report_close_rows(&report.rows);
     return explain_if_unknown(status, group);
 }
 
@@ -663,9 +621,11 @@ enum ctl_status seek_plan_run_latest(struct ctl *ctl, const char *group)
         status = await_end(ctl, group, 0, &seek);
     }
     if (status == CTL_OK && !ctl->group_seek.cancels) {
-        const struct seek_report report = {
-            .group = group, .rows = json_object_get(seek, "offsets"), .is_done = true};
+        struct seek_report report = {
+            .group = group, .rows = seek_report_new_rows(), .is_done = true};
+        seek_report_add(ctl, &report, json_object_get(seek, "offsets"));
         seek_report_print(ctl, &report);
+        seek_report_close_rows(&report.rows);
     }
     json_decref(seek);
     free(path);

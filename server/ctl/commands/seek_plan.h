@@ -12,7 +12,6 @@ json_int_t seek_plan_number(const char *text);
 
 /* What Roster calls the shard of [row] within its topic: its name, or else its number. */
 const char *seek_plan_shard(const json_t *row);
-bool seek_plan_has_names(const json_t *plan);
 /* Returns the shards of [rows] as new ids of a shard_filter. */
 json_t *seek_plan_ids(const json_t *rows);
 

@@ -1,7 +1,9 @@
 #include "server/ctl/commands/seek_report.h"
 
 #include <stdlib.h>
+#include <string.h>
 
+#include "rpc/base/ensure.h"
 #include "rpc/base/shell.h"
 #include "server/ctl/cli/suggestion.h"
 #include "server/ctl/cli/table.h"
@@ -55,39 +57,170 @@ static void add_undo(json_t *rows, const json_t *item)
     }
 }
 
-/* Returns the replaced offsets as an input for `group import`. */
-static json_t *undo_of(const json_t *plan)
+/* Appends the rows of an import to [lines], with commas between them. */
+static void put_lines(struct buf *lines, const json_t *rows)
 {
-    json_t *rows = json_array();
-    for (size_t i = 0; i < json_array_size(plan); i++) {
-        if (can_undo(json_array_get(plan, i))) {
-            add_undo(rows, json_array_get(plan, i));
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        if (lines->len > 0) {
+            buf_append(lines, ",\n", 2);
         }
+        char *text = json_dumps(json_array_get(rows, i), JSON_ENSURE_ASCII);
+        ensure(text != NULL);
+        buf_append(lines, text, strlen(text));
+        free(text);
     }
-    return json_pack("{so}", "offsets", rows);
 }
 
-/* Returns TOPIC/SHARD of each shard that the undo leaves out, or NULL if there is none. */
-static json_t *not_in_undo(const json_t *plan)
+/* ---- Keeping the rows ---- */
+
+struct seek_rows seek_report_new_rows(void)
 {
-    json_t *shards = json_array();
-    for (size_t i = 0; i < json_array_size(plan); i++) {
-        const json_t *row = json_array_get(plan, i);
+    return (struct seek_rows){
+        .shards = json_object(),
+        .named_topics = json_object(),
+        .not_in_undo = json_array(),
+        .offsets = {.key = "offsets"},
+        .undo_offsets = {.key = "undo", .inner = "offsets"},
+    };
+}
+
+void seek_report_close_rows(struct seek_rows *rows)
+{
+    json_decref(rows->shards);
+    json_decref(rows->named_topics);
+    json_decref(rows->repeated);
+    json_decref(rows->first_exceeded);
+    json_decref(rows->not_in_undo);
+    buf_close(&rows->cells);
+    buf_close(&rows->undo);
+    buf_close(&rows->offsets.text);
+    buf_close(&rows->undo_offsets.text);
+}
+
+const char *seek_report_shard(const char *partition, const json_t *name)
+{
+    return json_is_string(name) ? json_string_value(name) : partition;
+}
+
+static json_t *id_of(const json_t *row)
+{
+    return json_sprintf("%s/%s", ctl_text(row, "topic"), seek_plan_shard(row));
+}
+
+static void index_row(struct seek_rows *rows, const json_t *row)
+{
+    const char *topic = ctl_text(row, "topic");
+    if (json_object_get(rows->shards, topic) == NULL) {
+        json_object_set_new(rows->shards, topic, json_object());
+    }
+    json_t *of_topic = json_object_get(rows->shards, topic);
+    const char *partition = ctl_text(row, "partition");
+    json_t *name = json_object_get(row, "name");
+    if (name == NULL) {
+        json_object_set_new(of_topic, partition, json_null());
+        return;
+    }
+
+    if (rows->repeated == NULL && json_equal(name, json_object_get(of_topic, partition))) {
+        rows->repeated = id_of(row);
+    }
+    json_object_set(of_topic, partition, name);
+    json_object_set_new(rows->named_topics, topic, json_true());
+}
+
+static void count_row(struct seek_rows *rows, json_t *row)
+{
+    rows->count++;
+    if (ctl_is_true(row, "finished")) {
+        rows->finished_count++;
+    }
+    if (ctl_is_true(row, "stays_paused")) {
+        rows->paused_count++;
+    }
+    /* Outside a stream, the server cannot know before the first save whether a worker uses the
+     * time. */
+    if (was_at_start_time(row) && seek_plan_cursor(row) == NULL) {
+        rows->lost_start_count++;
+    }
+    if (json_object_get(row, "exceeded_end") != NULL) {
+        rows->exceeded_count++;
+        if (rows->first_exceeded == NULL) {
+            rows->first_exceeded = json_incref(row);
+        }
+    }
+}
+
+static void put_cell(struct seek_rows *rows, const char *text)
+{
+    buf_append(&rows->cells, text, strlen(text) + 1);
+}
+
+/* [cursor] is NULL if the position is the offset. */
+static void put_position(struct seek_rows *rows, const char *cursor, const char *offset)
+{
+    rows->has_cursors |= cursor != NULL;
+    put_cell(rows, cursor != NULL ? cursor : offset);
+}
+
+static void put_cells(struct seek_rows *rows, const json_t *row)
+{
+    put_cell(rows, ctl_text(row, "topic"));
+    put_cell(rows, seek_plan_shard(row));
+    put_position(rows, previous_cursor(row), ctl_text(row, "previous"));
+    put_position(rows, seek_plan_cursor(row), ctl_text(row, "offset"));
+}
+
+static void put_output(const struct ctl *ctl, struct seek_report *report, json_t *batch)
+{
+    struct seek_rows *rows = &report->rows;
+    bool prints_undo = ctl->is_json || report->is_done;
+    json_t *undo = json_array();
+    size_t i;
+    json_t *row;
+    json_array_foreach(batch, i, row)
+    {
+        if (!ctl->is_json) {
+            put_cells(rows, row);
+        }
         if (!can_undo(row)) {
-            json_array_append_new(
-                shards, json_sprintf("%s/%s", ctl_text(row, "topic"), seek_plan_shard(row)));
+            json_array_append_new(rows->not_in_undo, id_of(row));
+        } else if (prints_undo) {
+            add_undo(undo, row);
         }
     }
-    if (json_array_size(shards) == 0) {
-        json_decref(shards);
-        return NULL;
+
+    if (ctl->is_json) {
+        json_items_extend(&rows->offsets, batch);
+        json_items_extend(&rows->undo_offsets, undo);
+    } else {
+        put_lines(&rows->undo, undo);
     }
-    return shards;
+    json_decref(undo);
 }
 
-void seek_report_print_import(const struct ctl *ctl, const char *group, const json_t *export)
+void seek_report_add(const struct ctl *ctl, struct seek_report *report, json_t *batch)
 {
-    const json_t *rows = json_object_get(export, "offsets");
+    size_t i;
+    json_t *row;
+    json_array_foreach(batch, i, row)
+    {
+        index_row(&report->rows, row);
+        count_row(&report->rows, row);
+    }
+    /* With --execute, the dry run is only a check. */
+    if (report->is_done || !ctl->executes) {
+        put_output(ctl, report, batch);
+    }
+}
+
+/* ---- Printing ---- */
+
+/* [lines] are from put_lines(). [export] has the starts, and may be NULL. */
+static void print_import(const struct ctl *ctl,
+                         const char *group,
+                         struct span lines,
+                         const json_t *export)
+{
     const json_t *started = json_object_get(export, "started");
     struct buf line = BUF_EMPTY;
     shell_put(&line, "rosterctl group import --execute");
@@ -98,9 +231,9 @@ void seek_report_print_import(const struct ctl *ctl, const char *group, const js
     shell_put_word(&line, span_from_cstr(group));
     terminal_print("\n%.*s - <<'EOF'\n{\"offsets\": [\n", (int)line.len, (const char *)line.data);
     buf_close(&line);
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        terminal_print_json(stdout, json_array_get(rows, i), JSON_ENSURE_ASCII);
-        terminal_print("%s\n", i + 1 < json_array_size(rows) ? "," : "");
+    terminal_print_document(stdout, lines);
+    if (lines.len > 0) {
+        terminal_print("\n");
     }
     terminal_print("]");
     if (started != NULL) {
@@ -115,10 +248,17 @@ void seek_report_print_import(const struct ctl *ctl, const char *group, const js
     terminal_print("}\nEOF\n");
 }
 
-static void print_not_in_undo(const json_t *plan)
+void seek_report_print_import(const struct ctl *ctl, const char *group, const json_t *export)
 {
-    json_t *shards = not_in_undo(plan);
-    if (shards == NULL) {
+    struct buf lines = BUF_EMPTY;
+    put_lines(&lines, json_object_get(export, "offsets"));
+    print_import(ctl, group, buf_span(&lines), export);
+    buf_close(&lines);
+}
+
+static void print_not_in_undo(const json_t *shards)
+{
+    if (json_array_size(shards) == 0) {
         return;
     }
     terminal_print(
@@ -127,56 +267,34 @@ static void print_not_in_undo(const json_t *plan)
     for (size_t i = 0; i < json_array_size(shards); i++) {
         terminal_print("  %s\n", json_string_value(json_array_get(shards, i)));
     }
-    json_decref(shards);
 }
 
-static void print_undo(const struct ctl *ctl, const char *group, const json_t *plan)
+static void print_undo(const struct ctl *ctl, const char *group, const struct seek_rows *rows)
 {
-    json_t *undo = undo_of(plan);
-    const json_t *rows = json_object_get(undo, "offsets");
-    size_t count = json_array_size(rows);
-    if (count > 0) {
+    if (rows->undo.len > 0) {
         terminal_print("To undo this%s, run:\n",
-                       count < json_array_size(plan) ? " for the other shards" : "");
-        seek_report_print_import(ctl, group, undo);
+                       json_array_size(rows->not_in_undo) > 0 ? " for the other shards" : "");
+        print_import(ctl, group, buf_span(&rows->undo), NULL);
     }
-    json_decref(undo);
 }
 
-static bool has_cursors(const json_t *plan)
-{
-    for (size_t i = 0; i < json_array_size(plan); i++) {
-        const json_t *row = json_array_get(plan, i);
-        if (seek_plan_cursor(row) != NULL || previous_cursor(row) != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* [cursor] is NULL if the position is the offset. */
-static void position_cell(struct ctl_table *table, const char *cursor, const char *offset)
-{
-    table_cell(table, cursor != NULL ? cursor : offset);
-}
-
-static void print_table(const char *group, const json_t *plan)
+static void print_table(const char *group, const struct seek_rows *rows)
 {
     struct ctl_table table;
-    if (has_cursors(plan)) {
+    if (rows->has_cursors) {
         table_open(&table, "+GROUP TOPIC SHARD ~OLD-POSITION ~NEW-POSITION");
-    } else if (seek_plan_has_names(plan)) {
+    } else if (json_object_size(rows->named_topics) > 0) {
         table_open(&table, "GROUP TOPIC SHARD OLD-OFFSET NEW-OFFSET");
     } else {
         table_open(&table, "GROUP TOPIC PARTITION OLD-OFFSET NEW-OFFSET");
     }
-    for (size_t i = 0; i < json_array_size(plan); i++) {
-        const json_t *row = json_array_get(plan, i);
+    const char *cell = (const char *)rows->cells.data;
+    for (size_t i = 0; i < rows->count; i++) {
         table_cell(&table, group);
-        table_cell(&table, ctl_text(row, "topic"));
-        table_cell(&table, seek_plan_shard(row));
-        position_cell(&table, previous_cursor(row), ctl_text(row, "previous"));
-        position_cell(&table, seek_plan_cursor(row), ctl_text(row, "offset"));
+        for (size_t column = 1; column < table.columns; column++) {
+            table_cell(&table, cell);
+            cell += strlen(cell) + 1;
+        }
     }
     table_print(&table);
     table_close(&table);
@@ -247,13 +365,18 @@ static enum ctl_status find_owners(struct ctl *ctl,
                                    json_t *owners)
 {
     struct owners_search search = {.sought = json_object(), .owners = owners};
-    size_t i;
-    const json_t *row;
-    json_array_foreach(report->rows, i, row)
+    const char *topic;
+    json_t *shards;
+    json_object_foreach(report->rows.shards, topic, shards)
     {
-        json_t *id = json_sprintf("%s/%s", ctl_text(row, "topic"), seek_plan_shard(row));
-        json_object_set_new(search.sought, json_string_value(id), json_true());
-        json_decref(id);
+        const char *partition;
+        const json_t *name;
+        json_object_foreach(shards, partition, name)
+        {
+            json_t *id = json_sprintf("%s/%s", topic, seek_report_shard(partition, name));
+            json_object_set_new(search.sought, json_string_value(id), json_true());
+            json_decref(id);
+        }
     }
 
     char *path = client_path("/v1/groups/", report->group, "/shards?sort=partition");
@@ -300,21 +423,6 @@ static void print_owners(const struct ctl *ctl, const char *group, json_t *owner
     }
 }
 
-/* Outside a stream, the server cannot know before the first save whether a worker uses the time. */
-static void print_lost_start_times(const json_t *plan)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < json_array_size(plan); i++) {
-        const json_t *row = json_array_get(plan, i);
-        if (was_at_start_time(row) && seek_plan_cursor(row) == NULL) {
-            count++;
-        }
-    }
-    if (count > 0) {
-        terminal_print("Shards in which the offset replaces the group's start time: %zu.\n", count);
-    }
-}
-
 static void print_unfinished_ancestors(const json_t *ancestors)
 {
     if (json_array_size(ancestors) == 0) {
@@ -332,26 +440,25 @@ static void print_unfinished_ancestors(const json_t *ancestors)
 
 static void print_text(const struct ctl *ctl, const struct seek_report *report, json_t *owners)
 {
-    size_t paused = 0;
-    for (size_t i = 0; i < json_array_size(report->rows); i++) {
-        if (ctl_is_true(json_array_get(report->rows, i), "stays_paused")) {
-            paused++;
-        }
-    }
-    print_table(report->group, report->rows);
+    const struct seek_rows *rows = &report->rows;
+    print_table(report->group, rows);
     terminal_print("\n");
     print_unfinished_ancestors(report->unfinished_ancestors);
-    print_lost_start_times(report->rows);
-    if (paused > 0) {
-        terminal_print("Shards that stay paused until rosterctl group resume: %zu.\n", paused);
+    if (rows->lost_start_count > 0) {
+        terminal_print("Shards in which the offset replaces the group's start time: %zu.\n",
+                       rows->lost_start_count);
     }
-    print_not_in_undo(report->rows);
+    if (rows->paused_count > 0) {
+        terminal_print("Shards that stay paused until rosterctl group resume: %zu.\n",
+                       rows->paused_count);
+    }
+    print_not_in_undo(rows->not_in_undo);
     if (report->is_done) {
         if (report->is_new) {
             terminal_print("Group %s was created.\n", report->group);
         }
         terminal_print("The offsets are set.\n");
-        print_undo(ctl, report->group, report->rows);
+        print_undo(ctl, report->group, rows);
         return;
     }
     if (report->is_new) {
@@ -362,6 +469,19 @@ static void print_text(const struct ctl *ctl, const struct seek_report *report, 
     }
     print_owners(ctl, report->group, owners);
     terminal_print("Nothing was changed. Add --execute to set these offsets.\n");
+}
+
+static void print_json(const struct seek_report *report, json_t *owners)
+{
+    const struct seek_rows *rows = &report->rows;
+    json_t *not_in_undo = json_array_size(rows->not_in_undo) > 0 ? rows->not_in_undo : NULL;
+    json_t *json =
+        json_pack("{sb sb s[] s{s[]} sO* sO* sO*}", "executed", report->is_done, "creates_group",
+                  report->is_new, "offsets", "undo", "offsets", "not_in_undo", not_in_undo,
+                  "removed_owners", owners, "unfinished_ancestors", report->unfinished_ancestors);
+    const struct json_items arrays[] = {rows->offsets, rows->undo_offsets};
+    json_items_print_object(json, arrays, sizeof arrays / sizeof arrays[0]);
+    json_decref(json);
 }
 
 enum ctl_status seek_report_print(struct ctl *ctl, const struct seek_report *report)
@@ -375,13 +495,7 @@ enum ctl_status seek_report_print(struct ctl *ctl, const struct seek_report *rep
     }
 
     if (status == CTL_OK && ctl->is_json) {
-        json_t *json =
-            json_pack("{sb sb sO so so* sO* sO*}", "executed", report->is_done, "creates_group",
-                      report->is_new, "offsets", report->rows, "undo", undo_of(report->rows),
-                      "not_in_undo", not_in_undo(report->rows), "removed_owners", owners,
-                      "unfinished_ancestors", report->unfinished_ancestors);
-        ctl_print_json(json);
-        json_decref(json);
+        print_json(report, owners);
     } else if (status == CTL_OK) {
         print_text(ctl, report, owners);
     }

@@ -217,6 +217,18 @@ class LargeGroup(Case):
                 peaks.append(peak)
             self.assertLess((peaks[1] - peaks[0]) / 40_000, 900, form)
 
+    def test_an_import_keeps_only_its_plan_as_parsed_json(self):
+        self.begin(shards=20_000)
+        file = self.cluster.directory / "offsets.csv"
+        for form in "table", "json":
+            peaks = []
+            for count in 5000, 20_000:
+                file.write_text("".join(f"jobs,{i},1\n" for i in range(count)))
+                output, peak = self.measure("group", "import", "g", file, "--execute", "-o", form)
+                self.assertEqual(output.count("jobs"), 2 * count)  # the row and its undo
+                peaks.append(peak)
+            self.assertLess((peaks[1] - peaks[0]) / 15_000, 2200 if memory.IS_SANITIZED else 1400)
+
     def test_lists_are_not_kept_as_parsed_json(self):
         """That takes two kilobytes for each shard. The longer names fill the pipe's buffer."""
         sizes = {"small": 2000, "large": 8000}
