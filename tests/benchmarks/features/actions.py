@@ -27,6 +27,8 @@ IN_TREE = {
 HEARTBEATS = 100
 USER_CHANGES = 100  # LIMIT_USER_CHANGES
 HEARTBEAT_SHARDS = 5000  # LIMIT_HEARTBEAT_SHARDS
+CREW = 5  # workers that this program plays itself
+FINISHES = 4
 
 
 def action(name: str) -> Callable[[Callable[[Site], object]], Step]:
@@ -194,6 +196,41 @@ def join_worker(site: Site, topics: list[str]) -> worker_api.Member:
     member = worker_api.Member(site.cluster, site.new, topics=topics)
     site.wait(lambda: member.send_heartbeat() and member.shards, "the worker gets no shard")
     return member
+
+
+def join_crew(group: str, standbys: bool = False, **about: Any) -> Step:
+    """Workers with the fields [about] share the shards of "bots", and then stay idle."""
+
+    def run(site: Site) -> None:
+        name = site.expand(group)
+        crew = [
+            worker_api.Member(site.cluster, name, topics=["bots"], **about) for _ in range(CREW)
+        ]
+        copies: dict[worker_api.Member, list[str]] = {member: [] for member in crew}
+
+        def is_settled() -> bool:
+            for member in crew:
+                standby = member.send_heartbeat(delta=True).get("standby", {})
+                if standby:
+                    listed = copies[member] = standby.get("shards", copies[member])
+                    member.about["standby_version"] = standby["version"]
+                    member.send_heartbeat(delta=True, standby_ready=dict.fromkeys(listed, True))
+            is_shared = all(len(m.shards) == site.n // CREW and not m.release for m in crew)
+            return is_shared and sum(map(len, copies.values())) == (site.n if standbys else 0)
+
+        site.wait(is_settled, "the workers do not settle")
+
+    return action(f"workers PUT /v1/groups/{group}/members/ID, as {CREW} join")(run)
+
+
+@action(f"workers PUT /v1/groups/{{new}}/members/ID, as one joins and finishes {FINISHES} in turn")
+def finish_in_turn(site: Site) -> None:
+    member = join_worker(site, ["bots"])
+    for i in range(FINISHES):
+        parent, child = f"bots/bot-{i}", f"bots/bot-{i + 2}"
+        member.send_heartbeat(finished={parent: member.shards[parent]["owner_epoch"]})
+        site.wait(lambda c=child: member.send_heartbeat() and c in member.shards, "no child")
+    member.leave()
 
 
 @action("workers PUT /v1/groups/{new}/members/ID, as one takes all shards and commits")

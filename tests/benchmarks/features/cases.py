@@ -201,6 +201,7 @@ FLEET_READS = [
     Case(ctl("group plan g0 -o json"), once('"move_count"')),
     Case(ctl("group export g0"), each(A_BOT)),
     Case(ctl("group seek g0 --to 0 --force"), each(BOT_ROW)),
+    Case(ctl("group seek g0 bots/bot-{last} --to 0 --force --remove-owner"), once(BOT_ROW)),
     Case(ctl("shard describe g0 bots/bot-{last} -o json"), once('"committed"')),
     Case(admin("GET /v1/groups/g0/offsets"), each(A_BOT)),
     Case(admin("GET /v1/groups/g0/shards"), each(A_ROW)),
@@ -413,6 +414,46 @@ MEMBERS = State(
 )
 JOINS = State("joins", 1000, BOTS, [Case(do.start_fleet, each('"member_id"', GROUP))])
 
+# ---- The same, where the shards require a label or have standbys ----
+
+REQUIRING = write(lambda s: "".join(f"{name} requires=gpu\n" for name in s.names("bot")))
+SYNC_BOTS = ctl("shard sync bots cat {file}")
+LABELS = {"labels": ["gpu"]}
+NEW_OWNERS = each(A_BOT, workers("GET /v1/groups/{new}/owners"))
+LABELLED = State(
+    "labelled shards",
+    2000,
+    [REQUIRING, SYNC_BOTS, do.commit_shards("g0"), do.join_crew("g0", **LABELS)],
+    [
+        *FLEET_READS,
+        *overview(),
+        Case(ctl("shard list bots"), each("^bot-.* gpu")),
+        Case(ctl("export"), each("gpu")),
+        Case(APPLY, once("^no changes"), [save(ctl("export"))]),
+        Case(SYNC_BOTS, each('"requires"', admin("GET /v1/topics/bots/shards")), [REQUIRING]),
+        Case(ctl("shard sync {new} cat {file}"), each('"requires"', NEW_SHARDS), [REQUIRING], DROP),
+        Case(ctl("shard create bots bot-0 --require gpu"), once("1 already existed")),
+        Case(ctl("group plan g0 --without {member} -o json"), once('"move_count"')),
+        Case(do.join_crew("{new}", **LABELS), NEW_OWNERS),
+    ],
+)
+PREPARING = {"prepare_timeout_ms": 100}
+STANDBYS = State(
+    "shards with standbys",
+    2000,
+    [*BOTS, ctl("group set g0 --standbys 1"), do.join_crew("g0", standbys=True, **PREPARING)],
+    [
+        *FLEET_READS,
+        *overview(),
+        Case(admin("GET /v1/groups/g0/shards?sort=partition&status=running"), each('"ready":true')),
+        Case(
+            do.join_crew("{new}", standbys=True, **PREPARING),
+            NEW_OWNERS,
+            [ctl("group set {new} --standbys 1")],
+        ),
+    ],
+)
+
 # ---- A classic group, whose Kafka consumers have one partition each ----
 
 CONSUMERS = State(
@@ -466,6 +507,11 @@ STREAM = State(
         Case(ctl("shard list bots"), each(BOT_ROW)),
         Case(ctl("group describe g0"), each(BOT_ROW)),
         Case(ctl("group seek g0 bots/bot-{last} --to earliest --force"), once(BOT_ROW)),
+        Case(
+            do.finish_in_turn,
+            each('"finished":true', NEW_OFFSETS, most=do.FINISHES),
+            after=[DELETE_GROUP],
+        ),
         Case(IMPORT, each(A_BOT, NEW_OFFSETS), [save(ctl("group export g0"))], [DELETE_GROUP]),
         Case(
             ctl("topic import {new} {file} --execute"),
@@ -648,6 +694,8 @@ STATES = [
         )
     ),
     JOINS,
+    LABELLED,
+    STANDBYS,
     CONSUMERS,
     NAMED,
     STREAM,
