@@ -5,6 +5,7 @@
 #include "rpc/base/minmax.h"
 #include "rpc/base/reader.h"
 #include "server/core/group/worker/shard_id.h"
+#include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/auth/authz.h"
@@ -144,17 +145,6 @@ void group_topics_add_committed(struct group_topics *topics)
     }
 }
 
-/* The ranges are sorted, so only the first topics can be on this page. */
-static void add_ranges(struct group_topics *topics, struct assigned_ranges held)
-{
-    assigned_ranges_skip(&held, topics->from, 0);
-    for (int32_t left = topics->cap; left > 0 && held.count > 0; left--) {
-        add(topics, held.at->topic);
-        assigned_ranges_next_topic(&held);
-        topics->exchange->yield->steps++;
-    }
-}
-
 /* [partitions]: big-endian numbers from a classic assignment. May yield. */
 static void set_owner(struct group_topics *topics,
                       const struct topic *topic,
@@ -231,16 +221,45 @@ static const struct member *previous_member(const struct group_topics *topics, i
     return member;
 }
 
-void group_topics_add_assigned(struct group_topics *topics)
+/* Returns false if the group is server-assigned, or has become so during a yield. */
+static bool add_classic_assignments(struct group_topics *topics)
 {
     int32_t at = INT32_MAX;
     const struct member *member;
-    while ((member = previous_member(topics, &at)) != NULL) {
-        if (member->consumer != NULL) {
-            add_ranges(topics, consumer_owned(member));
-            add_ranges(topics, consumer_revoking(member));
-        } else if (member_assignment(member).len > 0) {
+    while ((member = previous_member(topics, &at)) != NULL && member->consumer == NULL) {
+        if (member_assignment(member).len > 0) {
             add_classic_assignment(topics, member_assignment(member), member->id);
+        }
+    }
+    return group_of(topics)->consumer == NULL;
+}
+
+/* Uses the index of owners, so that a page does not cost a scan of all members. Returns false if
+ * the group is no longer server-assigned after a yield. */
+static bool add_held(struct group_topics *topics)
+{
+    uint64_t id = topics->from == 0 ? 0 : topics->from - 1;
+    /* The topics ascend, so only the first can be on this page. */
+    for (int32_t left = topics->cap; left > 0; left--) {
+        const struct consumer_group *consumer = group_of(topics)->consumer;
+        if (consumer == NULL) {
+            return false;
+        }
+        id = consumer_owners_next_topic(consumer->owners, id);
+        if (id == 0) {
+            break;
+        }
+        add(topics, id);
+        yield_steps(topics->exchange->yield, 1);
+    }
+    return true;
+}
+
+void group_topics_add_assigned(struct group_topics *topics)
+{
+    while (!add_classic_assignments(topics)) {
+        if (add_held(topics)) {
+            return;
         }
     }
 }

@@ -5,7 +5,7 @@ import contextlib
 import http.client
 import threading
 
-from tests.harness import base, consumers, groups, http_api
+from tests.harness import base, consumers, groups, http_api, worker_api
 
 PAGE_BYTES = 512 << 10  # ADMIN_PAGE_BYTES
 WIDTH = 6000
@@ -17,6 +17,23 @@ READS = (
     "/v1/groups/g/ownerships?limit=500",
     "/v1/topics/jobs/shards?limit=500",
 )
+
+
+class ManyMembers(worker_api.Case):
+    def test_a_page_of_shards_scans_no_members(self):
+        """A scan would yield. So may the health monitor, but not during each request."""
+
+        def count_yields(target):
+            before = int(base.status(self.cluster, 1)["task_yields"])
+            self.assertEqual(http_api.get(self.cluster, 1, target).status, 200)
+            return int(base.status(self.cluster, 1)["task_yields"]) - before
+
+        self.begin()
+        for _ in range(600):
+            worker_api.Member(self.cluster).send_heartbeat()
+        for route in "ownerships?", "shards?sort=partition&":
+            target = f"/v1/groups/g/{route}limit=1"
+            self.assertEqual(min(count_yields(target) for _ in range(10)), 0, target)
 
 
 class Pages(http_api.SingleNodeTest):
