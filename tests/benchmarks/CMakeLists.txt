@@ -16,6 +16,9 @@ target_link_options(malloc_count PRIVATE -fno-sanitize=all)
 add_library(clock_skip MODULE clock_skip.c)
 target_link_libraries(clock_skip PRIVATE roster_options)
 
+add_library(slow_sync MODULE compare/slow_sync.c)
+target_link_libraries(slow_sync PRIVATE roster_options)
+
 add_executable(roster_load
     loadgen/console.c
     loadgen/directory.c
