@@ -57,9 +57,9 @@ func (p *poller) save(ctx context.Context, offset int64) error {
 }
 
 // leave keeps the session from expiring during a later sample.
-func (p *poller) leave() error {
+func (p *poller) leave(ctx context.Context) error {
 	p.body = nil
-	_, err := p.call(context.Background(), "DELETE")
+	_, err := p.call(ctx, "DELETE")
 	return err
 }
 

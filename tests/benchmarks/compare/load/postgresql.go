@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// The tables are in ../systems.py.
+// The tables are in ../stores.py.
 const (
 	acquireSQL = `
 WITH lease AS (INSERT INTO leases VALUES ($1, now() + $3::interval))

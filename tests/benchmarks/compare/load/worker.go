@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -21,6 +22,7 @@ type worker struct {
 	body   []byte
 	state  struct { // a response overwrites the fields that it has
 		Version  int64
+		ValidMS  int64 `json:"valid_ms"`
 		Rejected map[string]string
 		Shards   map[string]struct {
 			OwnerEpoch int64 `json:"owner_epoch"`
@@ -77,6 +79,16 @@ func (w *worker) heartbeat(ctx context.Context) error {
 
 func (w *worker) save(ctx context.Context, offset int64) error {
 	return w.sendOffsets(ctx, offset, 0, "")
+}
+
+func (w *worker) renew(ctx context.Context) error {
+	w.body = fmt.Appendf(w.body[:0], `{"version":%d,"wait_ms":0}`, w.state.Version)
+	w.state.ValidMS = 0
+	err := w.heartbeat(ctx)
+	if err == nil && w.state.ValidMS <= 0 {
+		return errors.New("the response has no lease")
+	}
+	return err
 }
 
 func (w *worker) sendOffsets(
