@@ -16,6 +16,9 @@ target_link_options(malloc_count PRIVATE -fno-sanitize=all)
 add_library(clock_skip MODULE clock_skip.c)
 target_link_libraries(clock_skip PRIVATE roster_options)
 
+add_library(slow_sync MODULE compare/slow_sync.c)
+target_link_libraries(slow_sync PRIVATE roster_options)
+
 add_executable(roster_load
     loadgen/console.c
     loadgen/directory.c
@@ -38,6 +41,7 @@ target_link_libraries(roster_load PRIVATE rpc PkgConfig::UV PkgConfig::SSL PkgCo
     PkgConfig::JANSSON)
 
 python_test(lib.rounds unit compare/test_rounds.py)
+python_test(lint.benchmarks lint compare/test_pages.py)
 python_test(lint.features lint features/test_coverage.py)
 
 set(fixtures ${PROJECT_SOURCE_DIR}/tests/unit/server/core/group/worker)
