@@ -28,7 +28,7 @@ struct work_member {
     bool is_in_flight; /* no response yet */
     bool has_failed;
     bool is_draining;
-    bool is_stopping; /* it was sent in the shutdown */
+    bool is_stopping;                /* it was sent in the shutdown */
     enum assignment_urgency urgency; /* only a more urgent report supersedes it */
     int64_t sent_ms;
 

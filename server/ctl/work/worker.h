@@ -100,7 +100,8 @@ void worker_drain(struct worker *worker, const char *reason);
  * its shard, since only then can another member take over. */
 void worker_shutdown(struct worker *worker, int status, const char *reason);
 
-/* Ends the wait for the leader to ask for the shards, and revokes those that are not to be reserved. */
+/* Ends the wait for the leader to ask for the shards, and revokes those that are not to be
+ * reserved. */
 void worker_give_up(struct worker *worker);
 
 /* Whether no task runs or will start. */

@@ -4,7 +4,7 @@ import asyncio
 import contextlib
 
 import pytest
-from support import LONG_S, new_worker
+from support import LONG_S, new_worker, wait_until
 
 import roster
 from roster.testing import FakeAsyncShard
@@ -22,8 +22,12 @@ def run(request):
         outcome = asyncio.get_running_loop().create_future()
 
         async def work(shard):
+            def stop():
+                worker.stop()
+                wait_until(lambda: not shard.is_mine())
+
             try:
-                outcome.set_result(await scenario(shard, worker.stop))
+                outcome.set_result(await scenario(shard, stop))
             except BaseException as error:
                 outcome.set_exception(error)
 

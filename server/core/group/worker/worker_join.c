@@ -222,8 +222,8 @@ static struct request_error check_origin(const struct worker_heartbeat *hb,
     if (group_origin_admits(hb->c->state, slot->committed, former, hb->request->wall_ms)) {
         return REQUEST_ERROR_NONE;
     }
-    /* With a long session, check_cluster_age() may have kept the worker out while the group would have
-     * admitted it. It gets as long again to join. */
+    /* With a long session, check_cluster_age() may have kept the worker out while the group would
+     * have admitted it. It gets as long again to join. */
     bool is_cluster_new = is_cluster_younger(hb, 2 * (int64_t)hb->request->session_timeout_ms);
     if (is_cluster_new && group_origin_is_replaced(hb->c->state, slot->committed)) {
         return REQUEST_ERROR_NONE;
