@@ -11,14 +11,29 @@
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 
+/* The topic of the filter TOPIC/NAME. 0: there is no such filter, or no such topic. */
+static uint64_t topic_of_filter(const struct exchange *exchange)
+{
+    struct span filter = exchange->query.shard;
+    const uint8_t *slash = span_is_null(filter) ? NULL : memchr(filter.data, '/', filter.len);
+    if (slash == NULL) {
+        return 0;
+    }
+    struct span name = span_of(filter.data, (size_t)(slash - filter.data));
+    const struct topic *topic = state_topic(exchange_state(exchange), name);
+    return topic == NULL ? 0 : topic->id;
+}
+
 struct group_topics group_topics_of_page(struct exchange *exchange, uint64_t group)
 {
     /* The first topic may have no partition left, and one more shows that there is a next page. */
     int32_t cap = exchange->query.limit + 2;
+    uint64_t only = topic_of_filter(exchange);
     return (struct group_topics){
         .exchange = exchange,
         .group = group,
-        .from = exchange->query.after[0],
+        .from = max(exchange->query.after[0], only),
+        .only = only,
         .ids = arena_alloc(&exchange->arena, (size_t)cap * sizeof(uint64_t)),
         .cap = cap,
     };
@@ -59,12 +74,17 @@ static int32_t find(const struct group_topics *topics, uint64_t id)
     return low;
 }
 
+static bool is_after_page(const struct group_topics *topics, uint64_t id)
+{
+    return topics->count == topics->cap && id > topics->ids[topics->cap - 1];
+}
+
 /* Notes that the group uses the topic. */
 static void add(struct group_topics *topics, uint64_t id)
 {
     bool is_full = topics->count == topics->cap;
-    bool is_after_page = is_full && id > topics->ids[topics->cap - 1];
-    if (id < topics->from || is_after_page) {
+    bool is_filtered = id < topics->from || (topics->only != 0 && id != topics->only);
+    if (is_filtered || is_after_page(topics, id)) {
         return;
     }
     int32_t at = find(topics, id);
@@ -239,20 +259,18 @@ static bool add_classic_assignments(struct group_topics *topics)
 static bool add_held(struct group_topics *topics)
 {
     uint64_t id = topics->from == 0 ? 0 : topics->from - 1;
-    /* The topics ascend, so only the first can be on this page. */
-    for (int32_t left = topics->cap; left > 0; left--) {
+    while (true) {
         const struct consumer_group *consumer = group_of(topics)->consumer;
         if (consumer == NULL) {
             return false;
         }
         id = consumer_owners_next_topic(consumer->owners, id);
-        if (id == 0) {
-            break;
+        if (id == 0 || is_after_page(topics, id)) {
+            return true;
         }
         add(topics, id);
         yield_steps(topics->exchange->yield, 1);
     }
-    return true;
 }
 
 void group_topics_add_assigned(struct group_topics *topics)

@@ -21,6 +21,7 @@ struct group_topics {
     struct exchange *exchange;
     uint64_t group;
     uint64_t from; /* topics with a lower id are left out */
+    uint64_t only; /* so are all but this one; 0: no such filter */
     uint64_t *ids;
     int32_t cap;
     int32_t count;

@@ -49,6 +49,7 @@ type member struct {
 	lastResponse heartbeatResponse
 	sentSeq      int           // Heartbeats are numbered from 1.
 	ackedSeq     int           // the last one that has succeeded
+	hadShards    bool          // when the last one was sent
 	hasBacklog   bool          // Some offsets did not fit into the last heartbeat.
 	urgent       chan struct{} // has an item if the next heartbeat must not wait
 
@@ -273,6 +274,7 @@ func (m *member) isDone() bool {
 	if m.lease.hasEnded() {
 		return m.isLeaving() || m.isDraining // There is nothing left to hand over.
 	}
-	// A release hands a shard over sooner than the deletion of the member.
-	return m.isLeaving() && len(m.shards) == 0 && len(m.lastResponse.Release) == 0
+	// A release hands a shard over sooner than the deletion of the member, so it gets one attempt.
+	owesRelease := len(m.lastResponse.Release) > 0 && m.hadShards
+	return m.isLeaving() && len(m.shards) == 0 && !owesRelease
 }

@@ -21,6 +21,17 @@ class Requests(worker_api.Case):
         self.assertEqual(done.returncode, OK, done)
         return done.stdout, count() - before
 
+    def test_a_filter_with_a_topic_needs_one_page(self):
+        self.begin()
+        topics = [f"t{i}" for i in range(6)]
+        for topic in topics:
+            self.cluster.create_topic(topic, 2)
+        with groups.connect(self.cluster, 1) as client:
+            client.commit("g", {(topic, 1): 7 for topic in topics})
+        page = http_api.get(self.cluster, 1, "/v1/groups/g/offsets?shard=t4/1&limit=1").json
+        self.assertEqual([row["topic"] for row in page["offsets"]], ["t4"])
+        self.assertIsNone(page.get("next"))
+
     def test_a_seek_lists_no_topic_whose_ancestors_it_includes(self):
         self.begin()
         topics = [f"t{i}" for i in range(30)]

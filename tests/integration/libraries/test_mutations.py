@@ -313,6 +313,16 @@ BUGS = [
     ("stranger", "address", "has joined", MEMBER, "Purpose.JOIN_OR_CHANGE", "Purpose.RENEW"),
     ("tokenless", "renew", "more than once", CREDENTIALS, "self.failing.add(what)", "pass"),
     ("blocked", "renew", "has exited", LOG_QUEUE, "    await_writable_streams()\n", "    pass\n"),
+    ("unasked", "leave", "asked to stop", MONITOR, "self.check_leave,", ""),
+    ("obedient", "finish", "during the shutdown", HANDLE, "self.stop_if_leaving()", "pass"),
+    (
+        "regained",
+        "standby",
+        "are exactly",
+        MEMBER,
+        "# A shard may return under a new epoch, and its copy must see that it has left.",
+        "self.add_shards()",
+    ),
 ]
 
 

@@ -51,6 +51,7 @@ class Member extends EventEmitter {
   #path; // It contains the member's secret.
   #hasLeader = false;
   #isUrgent = false; // The next heartbeat must not wait.
+  #hadShards = false; // when the last heartbeat was sent
   #leavesWithShards = false;
   #hasGivenUp = false; // It leaves, and stops its work whether or not the leader has asked for that.
   #hasLeaveTimedOut = false;
@@ -217,8 +218,8 @@ class Member extends EventEmitter {
     if (this.lease.hasEnded()) {
       return this.isLeaving || this.isDraining; // There is nothing left to hand over.
     }
-    // A release hands a shard over sooner than the deletion of the member.
-    const owesRelease = Object.keys(this.latest.release).length > 0;
+    // A release hands a shard over sooner than the deletion of the member, so it gets one attempt.
+    const owesRelease = Object.keys(this.latest.release).length > 0 && this.#hadShards;
     return this.isLeaving && this.shards.size === 0 && !owesRelease;
   }
 
@@ -326,7 +327,7 @@ class Member extends EventEmitter {
 
   // The release or the leave waits for one more repeat of a rewritten text.
   #nextBatch() {
-    const isAboutToLeave = this.isLeaving && this.deadlines.isEmpty();
+    const isAboutToLeave = this.#hasGivenUp && this.deadlines.isEmpty();
     for (const shard of this.pending.rewritten) {
       const isListed = this.latest.shards[shard.id]?.owner_epoch === shard.ownerEpoch;
       if (!shard.isRunning() && (isAboutToLeave || !isListed)) {
@@ -348,6 +349,7 @@ class Member extends EventEmitter {
     const timeoutMs = leftMs > 0 ? responseMs : TIMEOUT_MS;
     const body = buildHeartbeat(this, batch.offsets, waitMs);
     this.#isUrgent = batch.isPartial;
+    this.#hadShards = this.shards.size > 0;
 
     const response = await new Promise((resolve, reject) => {
       // Only a long poll is abandoned. Otherwise frequent wakeups could prevent every renewal.

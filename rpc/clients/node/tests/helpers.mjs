@@ -184,10 +184,13 @@ export async function startFakeNode(t) {
 export async function runScripted(t, { count = 1, respond, logger, ...options }, work) {
   const ids = Array.from({ length: count }, (_, i) => `bots/${i}`);
   const forAll = (value) => Object.fromEntries(ids.map((id) => [id, value]));
-  const usualResponse = ({ leaving }) => {
+  const unreleased = forAll(1);
+  const usualResponse = ({ leaving, released = {} }) => {
     const body = { version: 1, valid_ms: 300000, text_max_bytes: 8000 };
     if (leaving) {
-      body.release = forAll(1);
+      Object.keys(released).forEach((id) => delete unreleased[id]);
+      body.shards = {};
+      body.release = unreleased;
     } else {
       body.shards = forAll({ owner_epoch: 1 });
     }

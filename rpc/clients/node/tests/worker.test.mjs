@@ -110,7 +110,7 @@ test('work that notices a pause before the timer does is called again at once', 
   });
   await worker.run();
   assert.deepEqual(
-    requests.filter((request) => request.wait_ms > 0),
+    requests.filter((request) => request.wait_ms > 0 && !request.leaving),
     [],
   );
 });

@@ -114,6 +114,7 @@ class Member:
         # Heartbeats are numbered from 1.
         self.sent_seq = 0
         self.acked_seq = 0
+        self.had_shards = False  # when the latest heartbeat was sent
         self.batch: list[OwnedShard] = []  # whose offsets the latest heartbeat carried
         self.next_ack: Future[None] = Future()
         self.long_poll: queue.SimpleQueue[Response] | None = None  # gets its response
@@ -276,8 +277,8 @@ class Member:
     def is_done(self) -> bool:
         if self.lease.has_expired():  # There is nothing left to hand over, even in a drain.
             return self.is_leaving or self.drain_end > 0
-        # A release hands a shard over sooner than the DELETE. A program that exits sends none.
-        owes_release = bool(self.release) and not self.history.is_exiting
+        # A release hands a shard over sooner than the DELETE, so it gets one attempt.
+        owes_release = bool(self.release) and self.had_shards
         return self.is_leaving and not self.shards and not owes_release
 
     def drain(self, timeout_ms: int) -> None:
@@ -341,7 +342,7 @@ class Member:
 
     def queue_last_repeats(self) -> None:
         """A rewritten text is saved once more, so that the release or the leave waits for it."""
-        is_about_to_leave = self.is_leaving and not self.busy
+        is_about_to_leave = self.has_given_up and not self.busy
         for shard in self.shards.values():
             if not shard.is_rewritten or shard.is_busy():
                 continue
@@ -362,6 +363,7 @@ class Member:
             self.is_urgent = bool(deferred)
             self.long_poll = responses if wait_s else None
             self.sent_seq += 1
+            self.had_shards = bool(self.shards)
             body = _heartbeat.build(self, sent_at, wait_s, deferred)
             purpose = Purpose.JOIN_OR_CHANGE if _heartbeat.joins(self, sent_at) else Purpose.RENEW
 

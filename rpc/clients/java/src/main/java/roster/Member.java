@@ -95,6 +95,7 @@ final class Member {
   private int shardsAtDrain;
   private boolean isLeaving;
   private boolean hasGivenUp; // It leaves, and keeps no shard even if that is still assigned.
+  private boolean hadShards; // when the last heartbeat was sent
   private boolean leavesWithShards;
   private boolean isUrgent; // The next heartbeat must not be a long poll.
   private boolean hasLeader;
@@ -283,8 +284,9 @@ final class Member {
     if (lease.hasEnded()) {
       return isLeaving || isDraining(); // There is nothing left to hand over.
     }
-    // A release hands a shard over sooner than the deletion of the member.
-    return isLeaving && shards.isEmpty() && !isAskedToRelease();
+    // A release hands a shard over sooner than the deletion of the member, so it gets one attempt.
+    boolean owesRelease = isAskedToRelease() && hadShards;
+    return isLeaving && shards.isEmpty() && !owesRelease;
   }
 
   private boolean isAskedToRelease() {
@@ -490,6 +492,7 @@ final class Member {
   private synchronized Heartbeat nextHeartbeat(long nowMs) {
     queueLastRepeats();
     sentSeq++;
+    hadShards = !shards.isEmpty();
     var heartbeat = membershipFields(nowMs);
     var report = new ShardReport(shards, sentSeq);
     report.addTo(heartbeat, Json.object(lastResponse.get("release")));
@@ -517,7 +520,7 @@ final class Member {
   }
 
   private void queueLastRepeats() {
-    boolean isAboutToLeave = isLeaving && deadlines.isEmpty();
+    boolean isAboutToLeave = hasGivenUp && deadlines.isEmpty();
     for (var shard : shards.values()) {
       if (!shard.isRewritten() || shard.isBusy()) {
         continue;
