@@ -181,10 +181,22 @@ class OneNode(Moves):
         self.assert_upstream()
 
     def test_a_join_at_kafka_undoes_the_move(self):
-        self.on_call(
-            "OffsetFetch", lambda _: self.kafka.members.update({self.group: DIRECT_MEMBER})
-        )
-        self.assert_rejected("roster", "old-billing")
+        def is_undone():
+            """An attempt may end for another reason, and the member would then block the next."""
+            self.kafka.members.pop(self.group, None)
+            self.on_call(
+                "OffsetFetch", lambda _: self.kafka.members.update({self.group: DIRECT_MEMBER})
+            )
+            response = wait_until(
+                lambda: self.step("roster"),
+                20,
+                self.cluster.tails,
+                accept=lambda each: each.status in (200, 409),
+            )
+            self.assertEqual(response.status, 409)
+            return "old-billing" in response.json["message"]
+
+        wait_until(is_undone, 20, self.cluster.tails)
         self.assert_upstream()
 
     def test_listed_group_waits_for_a_pending_write(self):
