@@ -106,8 +106,7 @@ class HoldTest extends ServerFixture {
     try (var last = worker.hold(ALICE)) {
       try (var first = worker.hold(ALICE)) {
         worker.shutdown();
-        assertFalse(first.isMine());
-        assertFalse(last.isMine());
+        await(() -> !first.isMine() && !last.isMine());
       }
       saveAndFlush(last);
       assertTrue(work.isMine());
