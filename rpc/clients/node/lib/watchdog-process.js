@@ -23,7 +23,7 @@ const EXIT_POLL_MS = 10;
 const EXIT_POLL_COUNT = 100;
 const KILL_ADVICE =
   'The likely cause is a blocked event loop, or else work that did not stop while no node was ' +
-  'reachable. Shorten such work, or raise sessionTimeoutMs';
+  'reachable, or within releaseTimeoutMs. Shorten such work, or raise sessionTimeoutMs or that timeout';
 
 const workerPid = Number(process.argv[2]);
 const state = { killAt: null, hasLeft: false, cause: 'crash' }; // Messages are merged into it.

@@ -101,10 +101,10 @@ class Handle(BaseShard):
         """Makes work that ends in a shutdown count as told to stop.
 
         It may have obeyed the application's own signal before the leader has asked for its shard.
+        The caller holds the member's lock.
         """
-        if self.member.is_leaving and not self.is_stopped:
-            with self.member.turn(), self.member.lock:
-                self.stop()
+        if self.member.is_leaving:
+            self.stop()
 
     def _last_saved(self) -> Position:
         return self.shard.position

@@ -628,7 +628,6 @@ class Member:
                 yield shard
 
     def work_ended(self, handle: Handle, error: BaseException | None) -> None:
-        handle.stop_if_leaving()
         is_interruption = is_shard_lost(error) or isinstance(error, asyncio.CancelledError)
         if is_interruption and self.was_told_to_stop(handle):
             log.info("the work on %s has stopped: %r", handle.id, error)
@@ -649,7 +648,7 @@ class Member:
                 self.ending.release()
 
     def was_told_to_stop(self, handle: Handle) -> bool:
-        if not handle.may_run():
+        if self.is_leaving or not handle.may_run():
             return True
         # Without the lock, a new lease is seen before the stop() for the pause that it ends.
         with self.turn(), self.lock:
@@ -657,6 +656,7 @@ class Member:
 
     def note_end(self, handle: Handle, error: BaseException | None) -> None:
         shard = handle.shard
+        handle.stop_if_leaving()
         was_told_to_stop = not handle.may_run()  # also by its own finish
         handle.stop()
         shard.work = None
