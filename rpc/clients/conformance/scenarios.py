@@ -620,7 +620,8 @@ def unseen(harness):
 
     a = harness.worker().start().await_shards(4)
     a.proxy.intercept = lambda call: lost.append(call.forward().body)
-    harness.wait(lambda: lost, "assignment", "A sends its next heartbeat")
+    # The first may be an abandoned one, while the next still gets its response.
+    harness.wait(lambda: len(lost) >= ROUNDS, "assignment", "A sends its next heartbeats")
     harness.call("PUT", path)
     await_lost("shards")
     harness.call("DELETE", path + "?wait_ms=0")
