@@ -122,7 +122,9 @@ static bool looks_like_option(struct span text)
     bool is_flag = end > 2 && memcmp(text.data, "--", 2) == 0;
     bool is_keyword = end >= strlen("require") &&
                       strncasecmp((const char *)text.data, "require", strlen("require")) == 0;
-    return is_flag || (end > 0 && sign == '=') || (is_keyword && sign == ':');
+    bool is_assignment = end > 0 && sign == '=';
+    bool is_keyword_with_colon = is_keyword && sign == ':';
+    return is_flag || is_assignment || is_keyword_with_colon;
 }
 
 /* Whether the line is a valid name, followed by what looks like its requirements. As an invalid
