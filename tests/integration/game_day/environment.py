@@ -117,12 +117,6 @@ class Day(testbed.Testbed):
         self.ends[topic] += count
         producer.poll(0)
 
-    def delete_records(self, topic, before):
-        """Moves the start of each partition's log, as retention does."""
-        starts = [{"topic": topic, "partition": p, "offset": before} for p in range(PARTITIONS)]
-        request = json.dumps({"version": 1, "partitions": starts})
-        self.tool("delete-records", "--offset-json-file", "/dev/stdin", text=request)
-
     def feed(self, name, count, every_s):
         """Returns a new Kafka topic that keeps getting records."""
         topic, producer = self.create_topic(name, PARTITIONS), self.producer()

@@ -297,6 +297,15 @@ class Testbed(contextlib.ExitStack):
             "Metadata", 12, {"Topics": [{"Name": topic}], "AllowAutoTopicCreation": False}, address
         )["Topics"][0]["Partitions"]
 
+    def delete_records(self, topic, before):
+        """Moves the start of each partition's log, as retention does."""
+        for row in self.partitions(topic):
+            partitions = [{"PartitionIndex": row["PartitionIndex"], "Offset": before}]
+            request = {"Topics": [{"Name": topic, "Partitions": partitions}], "TimeoutMs": 60_000}
+            leader = self.upstream.split(",")[row["LeaderId"] - 1]
+            (result,) = self.request("DeleteRecords", 2, request, leader)["Topics"]
+            expect(result["Partitions"][0]["LowWatermark"] == before, f"DeleteRecords: {result}")
+
     def create_topic(self, what, partitions, replicas=1):
         """Makes a topic with a unique name, and returns the name."""
         return self.create_named_topic(self.name(what), partitions, replicas)

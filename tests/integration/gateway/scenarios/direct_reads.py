@@ -54,18 +54,6 @@ class Application:
             self.testbed.run("kcat", kcat, "record\n" * count)
         self.end += count
 
-    def delete_records(self, before):
-        """Raises the log start, as retention does."""
-        for row in self.testbed.partitions(self.topic):
-            partitions = [{"PartitionIndex": row["PartitionIndex"], "Offset": before}]
-            request = {
-                "Topics": [{"Name": self.topic, "Partitions": partitions}],
-                "TimeoutMs": 60_000,
-            }
-            leader = self.testbed.upstream.split(",")[row["LeaderId"] - 1]
-            (topic,) = self.testbed.request("DeleteRecords", 2, request, leader)["Topics"]
-            expect(topic["Partitions"][0]["LowWatermark"] == before, f"DeleteRecords: {topic}")
-
     def move(self, to):
         self.testbed.rosterctl(
             "gateway", "move", self.group, "--to", to, "--execute", "--timeout", "60s"
@@ -182,7 +170,7 @@ def earliest(app):
     app.move("roster")
     for what, first in ("the log start", 4), ("an expired offset", 25):
         app.produce(10)
-        app.delete_records(first)
+        app.testbed.delete_records(app.topic, first)
         worker = app.follow(app.start())
         app.expect_processed(what, first)
         app.stop(worker)
