@@ -4,7 +4,7 @@
 #
 # `cmake --list-presets` shows the other builds.
 cmake_minimum_required(VERSION 4.4)
-project(roster VERSION 0.3.0 LANGUAGES C)
+project(roster VERSION 0.4.0 LANGUAGES C)
 
 set(oldest_GNU 16)
 set(oldest_Clang 22)

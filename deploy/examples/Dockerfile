@@ -1,6 +1,6 @@
 # The image of workers.yaml: an application, and rosterctl (docs/operations/kubernetes.md).
 ARG REGISTRY=localhost
-FROM $REGISTRY/roster:0.3.0 AS roster
+FROM $REGISTRY/roster:0.4.0 AS roster
 
 FROM busybox
 # This directory includes its libraries and loader, so it works in any Linux image, at this path.

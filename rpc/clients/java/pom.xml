@@ -2,7 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>roster</groupId>
   <artifactId>roster-client</artifactId>
-  <version>0.3.0</version>
+  <version>0.4.0</version>
   <name>Roster client</name>
   <description>Works on shards that Roster assigns: every shard has exactly one owner.</description>
   <licenses>

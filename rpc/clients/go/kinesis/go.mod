@@ -8,7 +8,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/kinesis v1.60.10
 	github.com/aws/smithy-go v1.35.1
 	google.golang.org/protobuf v1.36.12
-	roster v0.3.0
+	roster v0.4.0
 )
 
 require (

@@ -2,7 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>roster</groupId>
   <artifactId>roster-spring-boot-starter</artifactId>
-  <version>0.3.0</version>
+  <version>0.4.0</version>
   <name>Roster Spring Boot starter</name>
   <description>Runs Roster's workers in the life cycle of a Spring Boot application.</description>
   <licenses>

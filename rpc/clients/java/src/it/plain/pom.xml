@@ -8,7 +8,7 @@
     <dependency>
       <groupId>roster</groupId>
       <artifactId>roster-client</artifactId>
-      <version>0.3.0</version>
+      <version>0.4.0</version>
     </dependency>
   </dependencies>
 </project>

@@ -17,7 +17,7 @@
     <dependency>
       <groupId>roster</groupId>
       <artifactId>roster-spring-boot-starter</artifactId>
-      <version>0.3.0</version>
+      <version>0.4.0</version>
     </dependency>
   </dependencies>
   <build>
