@@ -92,20 +92,21 @@ test('an orderly leave ends nothing', TIMEOUT, async (t) => {
   assert.deepEqual(await survivors(t, 'pids.tool = detach();', 'worker.stop()'), ['tool']);
 });
 
-test('a session is forgotten when its processes have ended', async (t) => {
+test('one later sweep forgets all sessions whose processes have ended', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
   const children = new DetachedChildren(() => true);
   const changes = [];
   children.watch((...change) => changes.push(change));
   children.open();
   t.after(() => children.close());
 
-  const child = spawn('true', { detached: true });
+  const detached = [spawn('true', { detached: true }), spawn('true', { detached: true })];
   const env = { ...process.env, ROSTER_LEAVE_PATH: '/' };
   const others = [spawn('true'), spawn('true', { detached: true, env })];
-  await Promise.all([child, ...others].map((each) => once(each, 'exit')));
-  assert.deepEqual(changes, [
-    [child.pid, true],
-    [child.pid, false],
-  ]);
+  await Promise.all([...detached, ...others].map((each) => once(each, 'exit')));
+  const all = (isOpen) => new Set(detached.map(({ pid }) => [pid, isOpen]));
+  assert.deepEqual(new Set(changes.splice(0)), all(true));
+  t.mock.timers.tick(5000);
+  assert.deepEqual(new Set(changes), all(false));
   assert.equal(children.sessions.size, 0);
 });
