@@ -5,9 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"net"
 	"sync/atomic"
-	"syscall"
 	"time"
 )
 
@@ -45,8 +43,8 @@ func (c *Client) Router(ctx context.Context, group string) *Router {
 	return r
 }
 
-// Call returns the result of send, which must make one request and nothing else. It retries while
-// there is no owner, send returns ErrNotOwner, or its dial is refused or has no route to the host.
+// Call returns the result of send, whose client must neither retry nor follow redirects. It retries
+// while there is no owner, or send returns ErrNotOwner. Any other error may follow an effect.
 // When ctx or the router's context ends, the error wraps ErrNotOwner and the cause.
 func (r *Router) Call(ctx context.Context, shardID string,
 	send func(context.Context, Owner) error) error {
@@ -54,7 +52,7 @@ func (r *Router) Call(ctx context.Context, shardID string,
 	for ctx.Err() == nil && r.watching.Err() == nil {
 		if owner, ok := r.view.Load().owners[shardID]; ok {
 			err = send(ctx, owner)
-			if !errors.Is(err, ErrNotOwner) && !isFailedDial(err) {
+			if !errors.Is(err, ErrNotOwner) {
 				return err
 			}
 		}
@@ -62,15 +60,6 @@ func (r *Router) Call(ctx context.Context, shardID string,
 	}
 	cause := errors.Join(ctx.Err(), r.watching.Err(), r.view.Load().err, err)
 	return fmt.Errorf("%w: no owner of %s accepted the call: %w", ErrNotOwner, shardID, cause)
-}
-
-// isFailedDial checks the operation, since an open connection can also lose its route.
-func isFailedDial(err error) bool {
-	failure, ok := errors.AsType[*net.OpError](err)
-	if !ok || failure.Op != "dial" {
-		return false
-	}
-	return errors.Is(failure, syscall.ECONNREFUSED) || errors.Is(failure, syscall.EHOSTUNREACH)
 }
 
 // ShardFor returns "topic/N", where N is the partition that Kafka's Java producer chooses for the

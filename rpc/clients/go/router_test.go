@@ -2,12 +2,15 @@ package roster_test
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net"
-	"net/url"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -52,22 +55,66 @@ func TestTheRouterRetriesOnlyAMissingOrWrongOwner(t *testing.T) {
 	expect(t, <-ended, nil)
 }
 
-func TestTheRouterRetriesOnlyWhatFailsWhileConnecting(t *testing.T) {
+// startCallee counts each request as an effect. It then responds, redirects to an address that
+// refuses connections, or closes the connection as in a crash.
+func startCallee(t *testing.T) (url, refusing string, effects *atomic.Int32) {
+	gone := httptest.NewUnstartedServer(nil)
+	refusing = "http://" + gone.Listener.Addr().String()
+	defer gone.Close()
+	effects = new(atomic.Int32)
+	callee := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		effects.Add(1)
+		switch r.URL.Path {
+		case "/redirect":
+			http.Redirect(w, r, refusing, http.StatusSeeOther)
+		case "/crash":
+			panic(http.ErrAbortHandler)
+		}
+	}))
+	t.Cleanup(callee.Close)
+	return callee.URL, refusing, effects
+}
+
+func TestARefusalAfterARedirectIsNotRetried(t *testing.T) {
 	node, _ := start(t)
 	joinByHand(t, node.Client, "here:80")
-	failure := func(op string, number syscall.Errno) error {
-		return &url.Error{Op: "Post", Err: &net.OpError{Op: op, Err: os.NewSyscallError(op, number)}}
-	}
-	failures := []error{
-		failure("dial", syscall.ECONNREFUSED),
-		failure("dial", syscall.EHOSTUNREACH),
-		failure("read", syscall.EHOSTUNREACH),
-	}
-	calls := 0
+	url, _, effects := startCallee(t)
 	send := func(context.Context, roster.Owner) error {
-		calls++
-		return failures[calls-1]
+		if effects.Load() > 0 {
+			return errors.New("the call is repeated")
+		}
+		_, err := http.Post(url+"/redirect", "", nil)
+		return err
 	}
 	err := node.Client.Router(t.Context(), group).Call(t.Context(), "bots/alice", send)
-	expectError(t, err, failures[2])
+	expectError(t, err, syscall.ECONNREFUSED)
+}
+
+func TestTheDocumentedClientHasEachEffectOnce(t *testing.T) {
+	node, _ := start(t)
+	joinByHand(t, node.Client, "here:80")
+	router := node.Client.Router(t.Context(), group)
+	url, refusing, effects := startCallee(t)
+	client := http.Client{
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	call := func(path string) error {
+		target := refusing
+		return router.Call(t.Context(), "bots/alice", func(context.Context, roster.Owner) error {
+			response, err := client.Post(target+path, "", nil)
+			target = url
+			if failure, ok := errors.AsType[*net.OpError](err); ok && failure.Op == "dial" {
+				return roster.ErrNotOwner
+			}
+			if err != nil {
+				return err
+			}
+			_, _ = io.Copy(io.Discard, response.Body) // The crash then meets a kept connection.
+			return response.Body.Close()
+		})
+	}
+	expect(t, call("/"), nil)
+	expect(t, call("/redirect"), nil)
+	expectError(t, call("/crash"), io.EOF)
+	expect(t, int(effects.Load()), 3)
 }

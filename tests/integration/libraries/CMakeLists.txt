@@ -7,7 +7,8 @@ python_test(libraries.python integration ${files})
 python_test(libraries.processes integration ${clients}/python/tests/test_processes.py)
 python_test(libraries.leases integration ${clients}/python/tests/test_pid_1.py
     ${clients}/python/tests/test_threads.py)
-python_test(libraries.routing integration ${clients}/python/tests/test_routing.py)
+python_test(libraries.routing integration ${clients}/python/tests/test_routing.py
+    test_routing_example.py)
 python_test(libraries.stalls integration ${clients}/python/tests/test_stalls.py)
 add_test(NAME libraries.conformance COMMAND ${ROSTER_PYTHON} ${clients}/conformance/run
     -- ${ROSTER_PYTHON} ${clients}/python/tests/counter.py)

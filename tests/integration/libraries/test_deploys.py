@@ -71,9 +71,9 @@ class Caller(threading.Thread):
         try:
             path = f"/hits/{self.shard_name}?owner_epoch={owner.owner_epoch}"
             self.connection.request("POST", path)
-        except OSError:
-            self.disconnect()  # http.client would reject the router's retry.
-            raise
+        except ConnectionRefusedError:
+            self.disconnect()
+            raise roster.NotOwnerError from None
         response = self.connection.getresponse()
         body = response.read()
         if response.status == 421:

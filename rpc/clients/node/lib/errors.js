@@ -81,22 +81,6 @@ function isInterruption(thrown, signal, depth = 0) {
   return isInterruption(thrown.cause, signal, depth + 1);
 }
 
-// Whether the error, or its cause, is a refusal or "no route to host" while connecting.
-function isFailedConnect(thrown, depth = 0) {
-  if (!thrown || depth > MAX_CAUSE_DEPTH) {
-    return false;
-  }
-  // An open connection can also lose its route.
-  if (thrown.syscall === 'connect') {
-    return ['ECONNREFUSED', 'EHOSTUNREACH'].includes(thrown.code);
-  }
-  // It has an error for each address of a name.
-  if (thrown instanceof AggregateError && thrown.errors.length > 0) {
-    return thrown.errors.every((error) => isFailedConnect(error, depth + 1));
-  }
-  return isFailedConnect(thrown.cause, depth + 1);
-}
-
 function toError(thrown) {
   return thrown instanceof Error ? thrown : new Error(inspect(thrown));
 }
@@ -112,7 +96,6 @@ module.exports = {
   ShardLostError,
   SyncConflictError,
   UnavailableError,
-  isFailedConnect,
   isInterruption,
   requestError,
   toError,

@@ -116,10 +116,9 @@ export function shardFor(topic: string, key: string | Uint8Array, shardCount: nu
 /** Caches the owners of a group with a watch, which keeps the process alive until close(). */
 export interface Router extends AsyncDisposable {
   /**
-   * Resolves to the result of `send`, which must make one request and nothing else. Retries while
-   * there is no owner, connecting is refused or has no route to the host, or `send` throws
-   * {@link NotOwnerError}. Rejects with that error after `timeoutMs` (10,000) or close().
-   * Neither these nor the signal interrupt `send`.
+   * Resolves to the result of `send`, whose client must neither retry nor follow redirects.
+   * Retries while there is no owner, or `send` throws {@link NotOwnerError}. Rejects with that
+   * error after `timeoutMs` (10,000) or close(). Neither these nor the signal interrupt `send`.
    */
   call<T>(
     shardId: string,

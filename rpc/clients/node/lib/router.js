@@ -1,7 +1,7 @@
 'use strict';
 // Routes calls to the owners of shards.
 
-const { NotOwnerError, isFailedConnect } = require('./errors');
+const { NotOwnerError } = require('./errors');
 const { sleep } = require('./time');
 
 const DEFAULT_TIMEOUT_MS = 10000;
@@ -30,7 +30,7 @@ class Router {
         }
       } catch (error) {
         // After any other error, the call may have had an effect.
-        if (!(error instanceof NotOwnerError) && !isFailedConnect(error)) {
+        if (!(error instanceof NotOwnerError)) {
           throw error;
         }
         rejection = error;

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import dns from 'node:dns/promises';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
@@ -171,17 +173,59 @@ test('the router retries only a missing or wrong owner', async (t) => {
   });
 });
 
-test('the router retries only what fails while connecting', async (t) => {
+// It notes each request as an effect. It then responds, redirects to an address that refuses
+// connections, or closes the connection as in a crash.
+async function startCallee(t) {
+  const effects = [];
+  const callee = createServer((request, response) => {
+    effects.push(request.url);
+    if (request.url === '/crash') {
+      request.socket.destroy();
+    } else {
+      response.writeHead(request.url === '/redirect' ? 303 : 200, { location: refusing }).end();
+    }
+  });
+  const gone = createServer();
+  await Promise.all([callee, gone].map((each) => once(each.listen(0, '127.0.0.1'), 'listening')));
+  const [url, refusing] = [callee, gone].map((each) => `http://127.0.0.1:${each.address().port}`);
+  gone.close();
+  t.after(() => callee.close());
+  return { url, refusing, effects };
+}
+
+test('a refusal after a redirect is not retried', async (t) => {
   const { client } = await start(t);
   await joinByHand(client, 'here:80');
   await using router = client.router(GROUP);
-  const failure = (syscall, code) => Object.assign(new Error(code), { syscall, code });
-  const causes = [
-    failure('connect', 'EHOSTUNREACH'),
-    new AggregateError([failure('connect', 'ECONNREFUSED'), failure('connect', 'EHOSTUNREACH')]),
-    failure('read', 'EHOSTUNREACH'),
-  ];
-  const send = () => Promise.reject(new TypeError('fetch failed', { cause: causes.shift() }));
-  const call = router.call('bots/alice', send, { timeoutMs: Infinity });
-  await assert.rejects(call, { cause: causes.at(-1) });
+  const { url, effects } = await startCallee(t);
+  function send() {
+    assert.deepEqual(effects, [], 'the call is repeated');
+    return fetch(`${url}/redirect`, { method: 'POST' });
+  }
+  await assert.rejects(
+    router.call('bots/alice', send, { timeoutMs: Infinity }),
+    (error) => error.cause?.code === 'ECONNREFUSED',
+  );
+});
+
+test('the documented client has each effect once', async (t) => {
+  const { client } = await start(t);
+  await joinByHand(client, 'here:80');
+  await using router = client.router(GROUP);
+  const { url, refusing, effects } = await startCallee(t);
+  function call(path) {
+    const targets = [refusing, url];
+    async function send() {
+      try {
+        return await fetch(targets.shift() + path, { method: 'POST', redirect: 'manual' });
+      } catch (error) {
+        throw error.cause?.code === 'ECONNREFUSED' ? new NotOwnerError() : error;
+      }
+    }
+    return router.call('bots/alice', send, { timeoutMs: Infinity });
+  }
+  assert.equal((await call('/')).status, 200);
+  assert.equal((await call('/redirect')).status, 303);
+  await assert.rejects(call('/crash'), TypeError);
+  assert.deepEqual(effects, ['/', '/redirect', '/crash']);
 });

@@ -1,21 +1,18 @@
 """Routes calls to the owners of shards."""
 
 import asyncio
-import errno
 import struct
 import threading
 import time
-import traceback
 from collections.abc import Awaitable, Callable
 
 from . import _forks
-from ._errors import MAX_WRAPPING_DEPTH, NotOwnerError, RequestError
+from ._errors import NotOwnerError, RequestError
 from ._runtime import log, spawn
 lazy from ._client import Client, Owner
 
 RETRY_INTERVAL_S = 0.02
 WATCH_BACKOFF_S = 1
-CONNECTING_FUNCTIONS = {"create_connection", "sock_connect"}  # of socket, urllib3 and asyncio
 
 
 class Router:
@@ -40,9 +37,8 @@ class Router:
 
         Args:
             shard_id: The topic and the name, as in `"bots/alice"`.
-            send: Makes one request, and nothing else. It is also retried if it cannot connect,
-                because of a refusal or "no route to host". Its other exceptions are not, since
-                the call may have had an effect.
+            send: Makes the call, with a client that neither retries nor follows redirects. Its
+                other exceptions are not retried, since the call may have had an effect.
             timeout: For how many seconds to retry. It does not interrupt `send`.
 
         Returns:
@@ -57,9 +53,7 @@ class Router:
             if owner := self._owner(shard_id):
                 try:
                     return send(owner)
-                except Exception as error:
-                    if not had_no_effect(error):
-                        raise
+                except NotOwnerError as error:
                     rejection = error
             self._check_deadline(shard_id, deadline, rejection)
             time.sleep(RETRY_INTERVAL_S)
@@ -74,9 +68,7 @@ class Router:
             if owner := self._owner(shard_id):
                 try:
                     return await send(owner)
-                except Exception as error:
-                    if not had_no_effect(error):
-                        raise
+                except NotOwnerError as error:
                     rejection = error
             self._check_deadline(shard_id, deadline, rejection)
             await asyncio.sleep(RETRY_INTERVAL_S)
@@ -123,28 +115,6 @@ class Router:
                 log.warning("the watch of the group %s was rejected: %s", self._group, error)
                 self._error = error
                 self._closed.wait(WATCH_BACKOFF_S)
-
-
-def had_no_effect(error: Exception) -> bool:
-    return isinstance(error, NotOwnerError) or is_failed_connect(error)
-
-
-def is_failed_connect(error: object, depth: int = 0) -> bool:
-    """Whether the error is, or wraps, a refusal or "no route to host" while connecting."""
-    if not isinstance(error, BaseException) or depth > MAX_WRAPPING_DEPTH:
-        return False
-    if isinstance(error, BaseExceptionGroup):  # It has an error for each address.
-        return all(is_failed_connect(each, depth + 1) for each in error.exceptions)
-    if isinstance(error, ConnectionRefusedError):
-        return True
-    if isinstance(error, OSError) and error.errno == errno.EHOSTUNREACH:
-        # An open connection can fail with it too, and only the traceback tells the two apart.
-        functions = {frame.f_code.co_name for frame, _ in traceback.walk_tb(error.__traceback__)}
-        if functions & CONNECTING_FUNCTIONS:
-            return True
-    # urllib, requests and httpx wrap an error as an argument. __context__ is no wrapping: a second
-    # attempt in an `except` block has it too, and may have had an effect.
-    return is_failed_connect(error.__cause__ or next(iter(error.args), None), depth + 1)
 
 
 def shard_for(topic: str, key: str | bytes, shard_count: int) -> str:

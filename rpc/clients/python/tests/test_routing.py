@@ -4,12 +4,9 @@ import asyncio
 import collections
 import contextlib
 import csv
-import errno
-import socket
 import threading
 import time
 import unittest
-import urllib.request
 import uuid
 from concurrent import futures
 from pathlib import Path
@@ -188,41 +185,3 @@ def test_a_worker_with_an_address_outlasts_its_last_shard(client, options, linge
         assert 8000 < clock.sleep.call_args.args[0] <= 9000
     else:
         assert states == []
-
-
-@pytest.mark.parametrize(
-    "step, number, is_retried",
-    [
-        ("connect", errno.ECONNREFUSED, True),
-        ("connect", errno.EHOSTUNREACH, True),
-        ("sendall", errno.EHOSTUNREACH, False),
-    ],
-)
-@pytest.mark.parametrize("is_async", [False, True])
-def test_a_router_retries_only_what_fails_while_connecting(
-    node, client, step, number, is_retried, is_async
-):
-    caller = threading.current_thread()
-    failures = [OSError(number, "a test")]
-
-    def fail_once(sock, *arguments):
-        if failures and threading.current_thread() is caller:
-            raise failures.pop()
-        return original(sock, *arguments)
-
-    def send(_owner):
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with mock.patch.object(socket.socket, step, fail_once):
-            opener.open(f"http://{node.admin}/metrics").close()
-
-    async def send_async(owner):
-        send(owner)
-
-    original = getattr(socket.socket, step)
-    outcome = contextlib.nullcontext() if is_retried else pytest.raises(OSError, match="a test")
-    with new_worker(client) as worker, client.router(worker._config.group) as router, outcome:
-        if is_async:
-            asyncio.run(router.call_async("bots/alice", send_async, timeout=LONG_S))
-        else:
-            router.call("bots/alice", send, timeout=LONG_S)
-    assert not failures

@@ -1,15 +1,11 @@
 package roster;
 
 import java.lang.System.Logger.Level;
-import java.net.ConnectException;
-import java.net.NoRouteToHostException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
-import java.util.Objects;
-import java.util.stream.Stream;
 
 /** Routes calls to the owners of shards, which it caches with a watch. Threads may share it. */
 public final class Router implements AutoCloseable {
@@ -22,15 +18,15 @@ public final class Router implements AutoCloseable {
   @FunctionalInterface
   public interface Sender<T, E extends Exception> {
     /**
-     * Sends the call, with the owner epoch, to the owner's address. It must do nothing else.
+     * Sends the call, with the owner epoch, to the owner's address. Its client must neither retry
+     * nor follow redirects, since a later attempt hides the effect of an earlier one.
      *
-     * @throws NotOwnerException if the callee has rejected the call because it is not the owner
+     * @throws NotOwnerException if the callee is not the owner, or no connection could be opened
      */
     T send(Owner owner) throws E, InterruptedException;
   }
 
   private static final int RETRY_INTERVAL_MS = 20;
-  private static final int MAX_CAUSES = 16; // They can form a cycle.
   private static final int MURMUR_SEED = 0x9747b28c;
   private static final int MURMUR_FACTOR = 0x5bd1e995;
 
@@ -44,27 +40,23 @@ public final class Router implements AutoCloseable {
   }
 
   /**
-   * Calls the shard's owner, and returns the result. It retries while there is no owner, the sender
-   * throws {@link NotOwnerException}, or it fails because of a {@link ConnectException} or a {@link
-   * NoRouteToHostException}. The timeout does not interrupt the sender.
+   * Calls the shard's owner, and returns the result. It retries while there is no owner, or the
+   * sender throws {@link NotOwnerException}. The timeout does not interrupt the sender.
    *
    * @throws NotOwnerException after the timeout, or after {@link #close}
-   * @throws E for any other failure of the sender, since the call may have taken effect
+   * @throws E if the sender throws it. That is not retried, since the call may have taken effect
    */
   public <T, E extends Exception> T call(String shardId, Duration timeout, Sender<T, E> sender)
       throws E, InterruptedException {
     long deadlineMs = Clock.nowMs() + Clock.toMs(timeout);
     while (true) {
       var owner = owners.get(shardId);
-      Exception cause = watchError;
+      var cause = watchError;
       try {
         if (owner != null && !isClosed) {
           return sender.send(owner);
         }
-      } catch (Exception rejection) {
-        if (!(rejection instanceof NotOwnerException) && !isFailedConnect(rejection)) {
-          throw rejection;
-        }
+      } catch (NotOwnerException rejection) {
         // A failing watch explains an outdated owner, so it is the more useful cause.
         if (cause == null) {
           cause = rejection;
@@ -75,14 +67,6 @@ public final class Router implements AutoCloseable {
       }
       Thread.sleep(RETRY_INTERVAL_MS);
     }
-  }
-
-  /** An open connection that loses its route fails with another class of exception. */
-  private static boolean isFailedConnect(Throwable error) {
-    return Stream.iterate(error, Objects::nonNull, Throwable::getCause)
-        .limit(MAX_CAUSES)
-        .anyMatch(
-            each -> each instanceof ConnectException || each instanceof NoRouteToHostException);
   }
 
   /** Ends the watch. Calls that are waiting for an owner fail. */
