@@ -24,6 +24,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/tools
+      - run: rustup component add clippy
       - run: .ci/full
       - uses: actions/upload-artifact@v7
         with:

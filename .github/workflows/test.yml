@@ -11,7 +11,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     container:
-      image: debian:12
+      image: rust:1.100-bookworm # Debian 12, with the Rust that the linter of an example needs
       options: --init --privileged # tests create namespaces and mounts, and leave orphans to reap
     steps:
       - name: Install git, so that the checkout is a clone
@@ -24,6 +24,7 @@ jobs:
           persist-credentials: false
           fetch-depth: 0 # the lint compares the tree with release 0.1.0
       - uses: ./.github/actions/tools
+      - run: rustup component add clippy
       - run: .ci/run
       - run: deploy/site/build
       - uses: actions/upload-artifact@v7

@@ -49,6 +49,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/tools
+      - run: rustup component add clippy
       - id: test
         run: ${{ matrix.command || format('.ci/full --long {0}', matrix.name) }}
         continue-on-error: true

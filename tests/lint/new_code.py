@@ -94,6 +94,7 @@ def check_java(paths):
 
 
 def check_rust(paths):
+    toolchains.require("cargo")
     for manifest in sorted({nearest("Cargo.toml", path) for path in paths}):
         options = [f"--manifest-path={manifest}", "--target-dir=.cache/lint/rust"]
         yield passes("cargo", "clippy", *options, "--", "--deny=warnings")

@@ -1,4 +1,4 @@
-"""Each test is run by ctest, or by a step of .ci/run or .ci/full."""
+"""Each test is run by ctest, or by a step of .ci/run or .ci/full, and the workflows can run these."""
 
 import json
 import os
@@ -6,6 +6,9 @@ import pathlib
 import re
 import subprocess
 import sys
+
+import pytest
+import yaml
 
 from tests.harness.programs import BUILD, ROOT
 
@@ -81,3 +84,14 @@ def test_each_test_in_c_is_built():
     sources = {path for folder in ("tests", "jepsen") for path in (ROOT / folder).rglob("test_*.c")}
     assert sources
     assert sources - built == set()
+
+
+@pytest.mark.parametrize(
+    "workflow, job", [("test", "test"), ("full", "full"), ("weekly", "report")]
+)
+def test_a_job_that_runs_the_linters_has_their_toolchains(workflow, job):
+    """The official image of Rust has the minimal profile, which lacks Clippy."""
+    job = yaml.safe_load((ROOT / f".github/workflows/{workflow}.yml").read_text())["jobs"][job]
+    steps = [step.get("uses") or step["run"] for step in job["steps"]]
+    assert job["container"]["image"].startswith("rust:")
+    assert {"./.github/actions/tools", "rustup component add clippy"} <= set(steps)
