@@ -31,9 +31,16 @@ LISTINGS = {
 KEY = "job/single.job/leader"
 RIVALS = 8
 # An application with a daily task. Its clock is $LATER_DAYS ahead. It notes what beat decides.
+# A library's output comes between any two writes, as that of a thread may.
 CELERY_APP = """
-import os, celery, celery.schedules, celery.signals
+import os, sys, celery, celery.schedules, celery.signals
 from datetime import timedelta
+
+def write_beside_a_library(text, write=sys.__stdout__.write):
+    write(text)
+    os.write(1, b"200 OK\\n")
+
+sys.__stdout__.write = write_beside_a_library
 
 class App(celery.Celery):
     def now(self):
