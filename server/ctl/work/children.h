@@ -1,7 +1,7 @@
 /* Signals the children of this process, including orphans that it has adopted as a subreaper.
  *
- * A descendant is *foreign* if we may not signal it, because it runs as another user. A *relay* is
- * a setuid program with a foreign child, such as sudo, which passes signals on. */
+ * A descendant is *foreign* if we may not signal it, because it still runs as another user. A
+ * *relay* is a setuid program with a foreign child, such as sudo, which passes signals on. */
 #ifndef SERVER_CTL_WORK_CHILDREN_H
 #define SERVER_CTL_WORK_CHILDREN_H
 

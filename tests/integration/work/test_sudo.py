@@ -2,6 +2,7 @@
 although the worker may not signal it."""
 
 import contextlib
+import ctypes
 import os
 import pathlib
 import re
@@ -11,9 +12,12 @@ import subprocess
 import unittest
 import uuid
 
+import psutil
+
 from tests.harness.programs import ROSTER_SHIM, ROSTERCTL, need
 from tests.integration.work import fixtures
 
+PTRACE_SEIZE, PTRACE_INTERRUPT = 0x4206, 0x4207
 # Each script writes the id of a process that must end.
 WORK = "echo $$ >$1/pid; exec sleep 600"
 SCRIPTS = {
@@ -26,6 +30,8 @@ SCRIPTS = {
 
 @unittest.skipUnless(os.geteuid() == 0, "only root can add users and a rule for sudo")
 class Sudo(fixtures.WorkTest):
+    sudo = "sudo"
+
     @classmethod
     def setUpClass(cls):
         need("sudo")
@@ -54,7 +60,7 @@ class Sudo(fixtures.WorkTest):
         """Returns the worker, and the id of the script's process."""
         (self.folder / "script").write_text(script)
         (self.folder / "script").chmod(0o644)
-        sudo = f"sudo -n -u {self.command_user} /bin/sh {self.folder}/script $T"
+        sudo = f"{self.sudo} -n -u {self.command_user} /bin/sh {self.folder}/script $T"
         user = self.worker_user
         worker = self.work(
             form.format(sudo),
@@ -101,6 +107,18 @@ class Sudo(fixtures.WorkTest):
 
     def test_the_lease_of_a_command_with_a_stubborn_child_ends(self):
         self.check_ended_lease("a child that only SIGQUIT ends")
+
+    def test_a_sudo_that_does_not_reap_its_command_is_killed(self):
+        worker, pid = self.start(SCRIPTS["plain"])
+        sudo = psutil.Process(pid).ppid()
+        for request in PTRACE_SEIZE, PTRACE_INTERRUPT:  # SIGCONT does not end this kind of stop.
+            self.assertEqual(ctypes.CDLL(None).ptrace(request, sudo, None, None), 0)
+        self.addCleanup(os.waitpid, sudo, 0)
+        self.addCleanup(os.kill, sudo, signal.SIGKILL)
+        os.waitpid(sudo, 0)
+        self.kill(pid)
+        worker.signal(signal.SIGKILL)
+        self.wait_dead(sudo)
 
     def test_the_shim_is_killed(self):
         worker, pid = self.start(SCRIPTS["deaf to all signals"])
