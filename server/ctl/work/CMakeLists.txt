@@ -30,6 +30,7 @@ add_library(ctlwork STATIC
     shared_process.c
     shared_run.c
     shim_program.c
+    shutdown.c
     signals.c
     stall.c
     standby.c

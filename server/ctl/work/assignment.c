@@ -251,7 +251,7 @@ static void drop_offset(struct work_task *task, const char *reason)
     task->sent = 0;
     task->saved = 0;
     task->is_rewritten = false;
-    task->worker->has_lost_offset |= task->worker->is_stopping;
+    task->worker->has_lost_offset |= shutdown_has_begun(&task->worker->shutdown);
 }
 
 /* Returns why the task's position was not stored, or NULL. If the heartbeat had no position to
@@ -294,7 +294,7 @@ static void handle_commit_result(struct work_task *task, const json_t *response)
     /* A command's text may be its real position, which an offset without it would erase. The
      * status of a cron job is only a note. */
     bool may_drop_text = task->worker->options.schedule != NULL && task->releases == 0;
-    bool may_run_again = assignment_has(task) && !task->worker->is_stopping;
+    bool may_run_again = assignment_has(task) && !shutdown_has_begun(&task->worker->shutdown);
     bool is_text_too_long = (int64_t)task->metadata.len > task->worker->text_max_bytes;
     if (is_clock_rejected(task, response)) {
         log_limited(&error_log, LOG_LEVEL_ERROR, "run_rejected shard=%s reason=\"%s\"", task->shard,
@@ -398,7 +398,7 @@ static void add_loads(struct worker *worker, json_t *busy, json_t *positions, en
 static void add_tasks(struct worker *worker, json_t *busy, json_t *response)
 {
     add_releases(worker, busy, json_object_get(response, "release"));
-    if (worker->is_stopping) {
+    if (shutdown_has_begun(&worker->shutdown)) {
         return;
     }
     copies_update(worker, busy, json_object_get(response, "prepare"));
@@ -461,7 +461,8 @@ static bool update_task(struct work_task *task, const json_t *response)
     if (!task->is_revoked && !assignment_has(task)) {
         log_event(LOG_LEVEL_INFO, "revoked shard=%s", task->shard);
         task->is_revoked = true;
-        if (!task->worker->is_stopping) { /* a shutdown has decided that already */
+        if (!shutdown_has_begun(
+                &task->worker->shutdown)) { /* a shutdown has decided that already */
             task->may_finish = task->has_run;
         }
     }

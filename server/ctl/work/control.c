@@ -124,7 +124,7 @@ static void store_finish(struct work_task *task)
     /* A loop that ends on SIGTERM reaches the same line as one that has read everything. A pipe
      * does not tell when a line was written, so one that is read after the stop is ignored too:
      * that only costs another run, while a wrong finish leaves records unread. */
-    if (task_is_stopped(task, now_ms) || task->worker->is_stopping) {
+    if (task_is_stopped(task, now_ms) || shutdown_has_begun(&task->worker->shutdown)) {
         log_limited(&rate, LOG_LEVEL_WARN, "finish_ignored shard=%s reason=\"%s\"", task->shard,
                     "the shard is stopping; its next run must find the end again");
         return;

@@ -132,8 +132,8 @@ int64_t copies_tick(struct worker *worker, int64_t now_ms)
     (void)now_ms;
     struct copies *copies = &worker->copies;
     /* A worker that joins again frees all tasks, so none may start while its member ends. */
-    bool may_start = worker->is_stopping || worker->member.state == MEMBER_ACTIVE;
-    json_t *queue = worker->is_stopping ? copies->by_shard : copies->unwanted;
+    bool may_start = shutdown_has_begun(&worker->shutdown) || worker->member.state == MEMBER_ACTIVE;
+    json_t *queue = shutdown_has_begun(&worker->shutdown) ? copies->by_shard : copies->unwanted;
     if (!may_start || json_object_size(queue) == 0) {
         return INT64_MAX;
     }
@@ -145,7 +145,7 @@ int64_t copies_tick(struct worker *worker, int64_t now_ms)
         }
         if (task->kind == TASK_DISCARD) {
             running++;
-        } else if (worker->is_stopping) {
+        } else if (shutdown_has_begun(&worker->shutdown)) {
             return INT64_MAX; /* this run of --prepare may be that of any copy */
         }
     }

@@ -26,15 +26,6 @@ enum { POLL_MS = 10 };
 /* How long routine news may wait for a tick, at most. */
 enum { ROUTINE_MS = 50 };
 
-/* Signals within this time count as one: timeout(1) signals its child and then the process group,
- * and a closed terminal sends SIGHUP twice. */
-enum { SIGNAL_DEBOUNCE_MS = 1000 };
-
-static const char *const signal_names[] = {
-    [SIGTERM] = "SIGTERM", [SIGINT] = "SIGINT",   [SIGHUP] = "SIGHUP",
-    [SIGUSR1] = "SIGUSR1", [SIGUSR2] = "SIGUSR2",
-};
-
 /* The request timeout is a tenth of the session timeout, within these bounds. */
 enum { TIMEOUT_MIN_MS = 250, TIMEOUT_MAX_MS = 2000 };
 
@@ -66,7 +57,7 @@ static void forward_signal(void *ctx, int number)
         count++;
     }
     log_event(LOG_LEVEL_INFO, "signal_forwarded group=%s signal=%s commands=%zu",
-              worker->options.group, signal_names[number], count);
+              worker->options.group, signals_name(number), count);
 }
 
 /* ---- The lease ---- */
@@ -159,123 +150,12 @@ static int64_t tick_output(struct worker *worker, int64_t now_ms)
     return is_written ? INT64_MAX : now_ms + POLL_MS;
 }
 
-/* ---- Shutdown ---- */
+/* ---- The loop ---- */
 
 static void on_stop_signal(void *ctx, int number)
 {
-    struct worker *worker = ctx;
-    int64_t now_ms = clock_boottime_ms();
-    worker_note_news(worker, WORKER_NEWS_URGENT);
-    if (worker->signalled_at_ms == 0) {
-        worker->signalled_at_ms = now_ms;
-        worker_drain(worker, signal_names[number]);
-        return;
-    }
-    if (number == SIGHUP || now_ms - worker->signalled_at_ms < SIGNAL_DEBOUNCE_MS) {
-        return;
-    }
-
-    if (worker_awaits_runs(worker)) {
-        worker->signalled_at_ms = now_ms;
-        worker_stop_runs(worker);
-    } else {
-        log_event(LOG_LEVEL_WARN, "forced_exit reason=\"second signal\"");
-        _exit(WORK_UNFINISHED); /* the shims kill the commands */
-    }
-}
-
-/* Ends a drain that cannot complete, and returns its deadline. */
-static int64_t tick_drain(struct worker *worker, int64_t now_ms)
-{
-    if (worker->drain_end_ms == 0 || worker->is_stopping) {
-        return INT64_MAX;
-    }
-    if (worker->member.state != MEMBER_ACTIVE) {
-        worker_shutdown(worker, EXIT_SUCCESS, "fenced");
-    } else if (now_ms >= worker->drain_end_ms) {
-        worker_shutdown(worker, EXIT_SUCCESS, "drain_timeout");
-    } else if (now_ms >= worker->lease.kill_at_ms) {
-        worker_shutdown(worker, EXIT_SUCCESS, "lease_expired");
-    }
-    return min(worker->drain_end_ms, worker->lease.kill_at_ms);
-}
-
-/* Ends the shutdown's wait for the leader to ask for the shards, and returns its deadline. */
-static int64_t tick_leave(struct worker *worker, int64_t now_ms)
-{
-    if (worker->give_up_at_ms == 0) {
-        return INT64_MAX;
-    }
-    if (now_ms < worker->give_up_at_ms) {
-        return worker->give_up_at_ms;
-    }
-    worker_give_up(worker);
-    return INT64_MAX;
-}
-
-/* Ends the shutdown's wait for cron runs, and returns its deadline. */
-static int64_t tick_runs(struct worker *worker, int64_t now_ms)
-{
-    if (worker->runs_deadline_ms == 0) {
-        return INT64_MAX;
-    }
-    /* No run outlasts the lease, but one that has yet to start would wait for the next lease. */
-    int64_t deadline_ms = min(worker->runs_deadline_ms, worker->lease.kill_at_ms);
-    if (worker_awaits_runs(worker) && now_ms < deadline_ms) {
-        return deadline_ms;
-    }
-    worker_stop_runs(worker);
-    return INT64_MAX;
-}
-
-/* Whether a shard is assigned on which nothing runs. */
-static bool has_idle_job(const struct worker *worker)
-{
-    size_t running = 0;
-    for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
-        if (assignment_has(task) && !task_is_over(task)) {
-            running++;
-        }
-    }
-    return running < json_object_size(worker->assignment);
-}
-
-/* While a worker that reserves its shards waits for one cron run, its other jobs run nowhere. So a
- * long wait moves them after all. Returns when that is due. */
-static int64_t tick_reservation(struct worker *worker, int64_t now_ms)
-{
-    if (worker->reserve_until_ms == 0) {
-        return INT64_MAX;
-    }
-    if (now_ms < worker->reserve_until_ms) {
-        return worker->reserve_until_ms;
-    }
-    if (!has_idle_job(worker)) {
-        return INT64_MAX;
-    }
-    log_event(LOG_LEVEL_INFO, "not_reserving group=%s reason=\"a run goes on\"",
-              worker->options.group);
-    worker->reserve_until_ms = 0;
-    worker->reserves_shards = false;
-    worker_give_up(worker);
-    return INT64_MAX;
-}
-
-/* Enforces the shutdown deadline, and returns it. */
-static int64_t tick_shutdown(struct worker *worker, int64_t now_ms)
-{
-    if (!worker->is_stopping) {
-        return INT64_MAX;
-    }
-    if (now_ms >= worker->stop_deadline_ms) {
-        const char *effect = worker->member.state == MEMBER_LEFT
-                                 ? "the remaining copies are not discarded"
-                                 : "the remaining shards are reassigned when the session expires";
-        log_event(LOG_LEVEL_ERROR, "shutdown_timeout group=%s effect=\"%s\"", worker->options.group,
-                  effect);
-        _exit(WORK_UNFINISHED); /* the shims kill what is left, and the watchdog goes on trying */
-    }
-    return worker->stop_deadline_ms;
+    worker_note_news(ctx, WORKER_NEWS_URGENT);
+    shutdown_handle_signal(ctx, number);
 }
 
 static void close_worker(struct worker *worker)
@@ -289,8 +169,6 @@ static void close_worker(struct worker *worker)
     uv_close((uv_handle_t *)&worker->timer, NULL);
     signals_close();
 }
-
-/* ---- The loop ---- */
 
 static void on_timer(uv_timer_t *timer)
 {
@@ -311,17 +189,14 @@ static int64_t tick_watchdog(struct worker *worker, int64_t now_ms)
 typedef int64_t loop_step(struct worker *worker, int64_t now_ms);
 static loop_step *const steps[] = {
     end_orphans,         /* may end a command, whose task then sees that */
-    tick_drain,          /* may begin the shutdown */
-    tick_leave,          /* may stop the tasks */
-    tick_runs,           /* may stop them too */
-    tick_reservation,    /* may revoke them */
+    shutdown_tick_wait,  /* may stop or revoke the tasks */
     copies_tick,         /* may add tasks */
     tick_tasks,          /* before the heartbeat, which carries their reports */
     shared_process_tick, /* writes the events of the tasks */
     tick_watchdog,       /* before the heartbeat with which its member joins */
     member_tick,         /* sends the heartbeat */
     tick_output,         /* after the tasks, since it depends on which of them are stopping */
-    tick_shutdown,
+    shutdown_tick_exit,
 };
 
 /* Returns when it must run again. */
@@ -340,7 +215,7 @@ static int64_t run_steps(struct worker *worker, int64_t now_ms)
 static void tick(uv_prepare_t *prepare)
 {
     struct worker *worker = prepare->data;
-    if (worker->is_over && worker->process.command == NULL) {
+    if (worker->shutdown.state == SHUTDOWN_OVER && worker->process.command == NULL) {
         close_worker(worker);
         return;
     }
@@ -459,9 +334,10 @@ int loop_run(struct worker *worker)
     output_close(&worker->outputs[WORKER_STDERR]);
     int error = uv_loop_close(&worker->loop);
     ensure(error == 0);
-    if (worker->status == EXIT_SUCCESS && worker->has_lost_offset) {
-        worker->status = WORK_UNFINISHED;
+    int status = worker->shutdown.status;
+    if (status == EXIT_SUCCESS && worker->has_lost_offset) {
+        status = WORK_UNFINISHED;
     }
-    log_event(LOG_LEVEL_INFO, "ended group=%s status=%d", worker->options.group, worker->status);
-    return worker->status;
+    log_event(LOG_LEVEL_INFO, "ended group=%s status=%d", worker->options.group, status);
+    return status;
 }

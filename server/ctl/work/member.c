@@ -139,14 +139,14 @@ static void handle_error(struct worker *worker, const struct transport_response 
     if (status == STATUS_GONE && has_error(response, "FENCED_INSTANCE_ID")) {
         log_event(LOG_LEVEL_ERROR, "name_taken group=%s reason=\"%s\" advice=\"%s\"", group,
                   response->message, "give each running worker its own --name");
-        worker_shutdown(worker, WORK_REJECTED, "name_taken");
+        shutdown_begin(worker, WORK_REJECTED, "name_taken");
     } else if (status == STATUS_GONE) {
         log_event(LOG_LEVEL_WARN, "fenced group=%s member=%s reason=\"%s\"", group, member->id,
                   response->message);
     } else {
         log_event(LOG_LEVEL_ERROR, "rejected group=%s status=%ld reason=\"%s\"", group, status,
                   response->message);
-        worker_shutdown(worker, WORK_REJECTED, "rejected");
+        shutdown_begin(worker, WORK_REJECTED, "rejected");
     }
 }
 
@@ -173,7 +173,7 @@ static void handle_heartbeat(struct worker *worker, json_t *response)
     assignment_apply(worker, response);
     member->version = json_integer_value(json_object_get(response, "version"));
     if (member->is_draining && json_is_true(json_object_get(response, "drained"))) {
-        worker_shutdown(worker, EXIT_SUCCESS, "drained");
+        shutdown_begin(worker, EXIT_SUCCESS, "drained");
     }
 }
 
@@ -204,7 +204,7 @@ static void handle_leave(struct worker *worker, const struct transport_response 
         }
         return;
     }
-    if (worker->is_stopping) {
+    if (shutdown_has_begun(&worker->shutdown)) {
         member->state = MEMBER_LEFT;
     } else {
         /* The member was fenced, and the worker goes on as a new one. */
@@ -238,7 +238,7 @@ static void on_response(void *ctx, const struct transport_response *response)
                   "wrong_port node=%s advice=\"rosterctl work needs the port for workers "
                   "(workers.listen, by default %d)\"",
                   nodes_address(response->node), OPTIONS_PORT);
-        worker_shutdown(worker, WORK_USAGE, "wrong_port");
+        shutdown_begin(worker, WORK_USAGE, "wrong_port");
     } else if (member->state == MEMBER_CREATING && may_join) {
         member->state = MEMBER_ACTIVE;
     } else if (!member->has_failed) {
@@ -279,7 +279,7 @@ static void create_shard(struct worker *worker)
 static void leave(struct worker *worker)
 {
     char *path;
-    bool comes_back = worker->reserves_shards && worker->status == EXIT_SUCCESS;
+    bool comes_back = worker->shutdown.reserves_shards && worker->shutdown.status == EXIT_SUCCESS;
     ensure(asprintf(&path, "%s?restart_timeout_ms=%lld", worker->member.path,
                     comes_back ? (long long)worker->options.restart_timeout_ms : 0) > 0);
     worker->member.state = MEMBER_LEAVING;
@@ -314,7 +314,7 @@ static json_t *join_request(const struct worker *worker)
     /* A release may have to wait for a cron run, then for the command to stop, and then for a
      * heartbeat to get through. */
     json_int_t release_timeout_ms = options->run_timeout_ms + options->stop_timeout_ms +
-                                    WORKER_RELEASE_MS + options->session_timeout_ms;
+                                    SHUTDOWN_RELEASE_MS + options->session_timeout_ms;
     char host[HOST_NAME_MAX + 1] = "";
     gethostname(host, sizeof host - 1);
     json_t *body = json_object();
@@ -379,11 +379,11 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
     json_t *body = member->version == 0 ? join_request(worker) : json_object();
     json_object_set_new(body, "version", json_integer(member->version));
     json_object_set_new(body, "wait_ms", json_integer(wait_ms));
+    member->is_stopping = shutdown_has_begun(&worker->shutdown);
+    member->is_draining = worker->shutdown.has_drain;
     /* "leaving" would give away the shards that --restart-timeout is to reserve. */
-    json_object_set_new(body, "leaving",
-                        json_boolean(worker->is_stopping && !worker->reserves_shards));
-    member->is_stopping = worker->is_stopping;
-    member->is_draining = worker->drain_end_ms != 0;
+    bool is_leaving = member->is_stopping && !worker->shutdown.reserves_shards;
+    json_object_set_new(body, "leaving", json_boolean(is_leaving));
     if (member->is_draining) {
         json_object_set_new(body, "draining", json_true());
     }
@@ -418,22 +418,18 @@ static bool can_leave(const struct worker *worker)
             return false;
         }
     }
-    return worker->is_stopping || is_fenced;
+    return shutdown_has_begun(&worker->shutdown) || is_fenced;
 }
 
 int64_t member_tick(struct worker *worker, int64_t now_ms)
 {
     struct work_member *member = &worker->member;
     if (member->state == MEMBER_LEFT) {
-        if (worker->is_over || !worker_is_done(worker)) {
-            return INT64_MAX;
-        }
-        worker->is_over = true;
-        return now_ms;
+        return INT64_MAX;
     }
     bool leaves = can_leave(worker);
-    bool begins_drain = worker->drain_end_ms != 0 && !member->is_draining;
-    bool begins_leave = worker->give_up_at_ms != 0 && !member->is_stopping;
+    bool begins_drain = worker->shutdown.has_drain && !member->is_draining;
+    bool begins_leave = worker->shutdown.state == SHUTDOWN_AWAITING_LEADER && !member->is_stopping;
     enum assignment_urgency urgency = ASSIGNMENT_URGENT;
     if (!leaves && !begins_drain && !begins_leave) {
         urgency = assignment_urgency(worker);
@@ -458,7 +454,7 @@ int64_t member_tick(struct worker *worker, int64_t now_ms)
         send_heartbeat(worker, urgency, now_ms);
     } else if (leaves) {
         /* The next member begins without tasks. */
-        if (worker->is_stopping || worker_is_idle(worker)) {
+        if (shutdown_has_begun(&worker->shutdown) || worker_is_idle(worker)) {
             leave(worker);
         }
     } else if (member->state == MEMBER_CREATING) {

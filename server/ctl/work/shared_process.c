@@ -221,9 +221,9 @@ static int spawn(struct worker *worker)
 static int64_t start_if_due(struct worker *worker, int64_t now_ms)
 {
     struct shared_process *process = &worker->process;
-    if (worker->is_stopping) {
+    if (shutdown_has_begun(&worker->shutdown)) {
         /* What the process has left of its time is no reason to wait longer for a leader. */
-        worker->stop_deadline_ms = min(worker->stop_deadline_ms, now_ms + WORKER_RELEASE_MS);
+        shutdown_note_no_command(&worker->shutdown, now_ms);
         return INT64_MAX;
     }
     if (now_ms < process->restart_at_ms) {
@@ -256,8 +256,8 @@ static void check_input(struct worker *worker, int64_t now_ms)
         process->has_lost_input = true;
         process->end_by_ms = min(process->end_by_ms, now_ms + LOST_INPUT_MS);
     }
-    if (worker->is_stopping) {
-        int64_t stop_at_ms = max(now_ms, worker->give_up_at_ms);
+    if (shutdown_has_begun(&worker->shutdown)) {
+        int64_t stop_at_ms = max(now_ms, worker->shutdown.wait_until_ms);
         process->end_by_ms = min(process->end_by_ms, stop_at_ms + worker->options.stop_timeout_ms);
         if (worker_is_done(worker)) {
             process->is_input_ended = input_end(process->input);

@@ -92,7 +92,8 @@ bool shared_run_must_wait(const struct work_task *task, int64_t now_ms)
         return process->is_killed || input_is_full(process->input);
     }
     if (task->kind == TASK_DISCARD) {
-        return !task->worker->is_stopping; /* then no process will come that it could wait for */
+        return !shutdown_has_begun(
+            &task->worker->shutdown); /* then no process will come that it could wait for */
     }
     /* Each failure of the process must be one of each shard, so that these move to another worker.
      * So work that the process has not tried is started in its back-off, only to fail. */

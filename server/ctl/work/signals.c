@@ -13,6 +13,11 @@ static enum action actions[NSIG] = {
     [SIGUSR2] = ACTION_FORWARD,
 };
 
+static const char *const names[] = {
+    [SIGTERM] = "SIGTERM", [SIGINT] = "SIGINT",   [SIGHUP] = "SIGHUP",
+    [SIGUSR1] = "SIGUSR1", [SIGUSR2] = "SIGUSR2",
+};
+
 /* The handler may also run in the thread of a lookup. */
 static atomic_bool is_pending[NSIG];
 static atomic_int stop_count;
@@ -99,6 +104,11 @@ void signals_close(void)
     set_handler(ACTION_STOP, SIG_DFL);
     set_handler(ACTION_FORWARD, SIG_IGN);
     uv_close((uv_handle_t *)&wakeup, NULL);
+}
+
+const char *signals_name(int number)
+{
+    return names[number];
 }
 
 int signals_stop_count(void)

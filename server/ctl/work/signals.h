@@ -28,6 +28,9 @@ void signals_open(uv_loop_t *loop, const struct signals_spec *spec);
 /* From now on, a signal to stop ends the process at once. The others are ignored. */
 void signals_close(void);
 
+/* The name of a signal that a callback has got, such as "SIGTERM". */
+const char *signals_name(int number);
+
 /* How many signals to stop have arrived, handled or not. */
 int signals_stop_count(void);
 

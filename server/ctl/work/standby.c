@@ -98,7 +98,8 @@ static json_t *next_loads(const struct worker *worker, int64_t now_ms)
 {
     json_t *fetch = json_array();
     size_t running = running_loads(worker, now_ms);
-    if (worker->is_stopping || running >= LOADS_MAX || now_ms < worker->standby.fetch_at_ms) {
+    if (shutdown_has_begun(&worker->shutdown) || running >= LOADS_MAX ||
+        now_ms < worker->standby.fetch_at_ms) {
         return fetch;
     }
     json_t *due = due_shards(worker, now_ms);

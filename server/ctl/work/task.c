@@ -217,7 +217,7 @@ static void count_result(struct work_task *task, const struct ending *ending, in
         task->worker->stats.failures++;
     } else if (ending->was_stopped) {
         /* A shard may move before its command has had time to print anything. */
-        if (task->worker->is_stopping) {
+        if (shutdown_has_begun(&task->worker->shutdown)) {
             warn_if_no_offset(task);
         }
     } else {
@@ -405,8 +405,8 @@ static bool is_wanted(const struct work_task *task)
     }
     bool finishes_cron_run = task->may_finish && task->has_run;
     bool is_working = task->kind == TASK_WORK && task->state == TASK_RUNNING;
-    bool awaits_leader = is_working && task->worker->give_up_at_ms != 0;
-    if (task->worker->is_stopping && !awaits_leader) {
+    bool awaits_leader = is_working && task->worker->shutdown.state == SHUTDOWN_AWAITING_LEADER;
+    if (shutdown_has_begun(&task->worker->shutdown) && !awaits_leader) {
         return finishes_cron_run;
     }
     return !task->is_revoked || finishes_cron_run;
@@ -420,7 +420,8 @@ bool task_is_over(const struct work_task *task)
 /* The worker leaves once all is saved, so no release may follow that would repeat the text. */
 static void repeat_before_leaving(struct work_task *task)
 {
-    if (task->worker->is_stopping && task->is_rewritten && !task->has_final_repeat) {
+    if (shutdown_has_begun(&task->worker->shutdown) && task->is_rewritten &&
+        !task->has_final_repeat) {
         task->has_final_repeat = true;
         task->reported++;
     }

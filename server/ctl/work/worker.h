@@ -15,6 +15,7 @@
 #include "server/ctl/work/probe_port.h"
 #include "server/ctl/work/runner.h"
 #include "server/ctl/work/shared_process.h"
+#include "server/ctl/work/shutdown.h"
 #include "server/ctl/work/standby.h"
 #include "server/ctl/work/stats.h"
 #include "server/ctl/work/task.h"
@@ -22,9 +23,6 @@
 #include "server/ctl/work/watchdog.h"
 
 enum { WORKER_STDOUT, WORKER_STDERR, WORKER_OUTPUTS };
-
-/* Time allowed for the final commit and the release after a command has exited. */
-enum { WORKER_RELEASE_MS = 15000 };
 
 /* What is known to have woken the loop. A tick visits every task, so with thousands of shards in
  * one process it cannot follow each line. */
@@ -58,10 +56,8 @@ struct worker {
     struct work_task *tasks;
     struct copies copies;
     struct standby standby;
+    struct shutdown shutdown;
     bool has_ever_joined;       /* a heartbeat was accepted */
-    bool is_stopping;           /* graceful shutdown has begun */
-    bool reserves_shards;       /* in that shutdown, for a restart */
-    bool is_over;               /* the member has left, and the loop ends with the last command */
     bool has_lost_offset;       /* a last report could not be saved */
     bool has_checked_offsets;   /* a command has reported an offset, or a warning was logged */
     bool has_hinted_prefix;     /* prefix_missing was logged */
@@ -69,13 +65,6 @@ struct worker {
     bool is_output_blocked;     /* the commands' output is not being read */
     int64_t stall_threshold_ms; /* the group's threshold; 0: disabled */
     int64_t text_max_bytes;     /* the cluster's limit for an offset's metadata */
-    int64_t drain_end_ms;       /* when a drain turns into the shutdown; 0: no drain */
-    int64_t give_up_at_ms;      /* until when work awaits the leader's request; 0: it does not */
-    int64_t runs_deadline_ms;   /* until when the shutdown waits for cron runs; 0: it does not */
-    int64_t reserve_until_ms;   /* when that wait ends the plan to reserve the shards; 0: never */
-    int64_t stop_deadline_ms;   /* shutdown deadline */
-    int64_t signalled_at_ms;    /* time of the last signal that had an effect; 0: there was none */
-    int status;                 /* the exit status, if nothing fails from now on */
 };
 
 static inline void worker_note_news(struct worker *worker, enum worker_news news)
@@ -92,29 +81,10 @@ void worker_forward(struct worker *worker, int fd, const char *shard, struct spa
  * assignment_apply() passes it on to the tasks that it covers. */
 void worker_renew(struct worker *worker, int64_t sent_ms, int64_t valid_ms);
 
-/* Keeps working while the cluster moves the shards, for at most --drain-timeout. Then it shuts
- * down. */
-void worker_drain(struct worker *worker, const char *reason);
-
-/* Begins a graceful shutdown that ends with the exit status [status]. It first waits for the cron
- * runs in progress, since nobody might repeat them. Other work goes on until the leader asks for
- * its shard, since only then can another member take over. */
-void worker_shutdown(struct worker *worker, int status, const char *reason);
-
-/* Ends the wait for the leader to ask for the shards, and revokes those that are not to be
- * reserved. */
-void worker_give_up(struct worker *worker);
-
 /* Whether no task runs or will start. */
 bool worker_is_idle(const struct worker *worker);
 /* Whether a shutdown has ended all tasks, and discarded all copies. */
 bool worker_is_done(const struct worker *worker);
-
-/* Whether the shutdown is waiting for a cron run that has not been told to stop. */
-bool worker_awaits_runs(const struct worker *worker);
-
-/* Ends that wait. The time limit for the rest of the shutdown begins here. */
-void worker_stop_runs(struct worker *worker);
 
 /* Exit statuses, beside 0. They are those of all rosterctl commands. */
 enum { WORK_REJECTED = 1, WORK_USAGE = 2, WORK_UNFINISHED = 4 };

@@ -226,7 +226,7 @@ class Cron(fixtures.WorkTest):
         self.check_run_finishes("--stop-timeout=5m")
 
     def test_by_default_a_run_outlasts_all_limits_of_the_shutdown(self):
-        """Those are STOP_TIMEOUT_MS for a command, and WORKER_RELEASE_MS more for the worker."""
+        """Those are STOP_TIMEOUT_MS for a command, and SHUTDOWN_RELEASE_MS more for the worker."""
         worker = self.shut_down_during_run(NOTE + "sleep 27; exit 3")
         self.assertEqual(worker.wait(60), 0)
         self.assertIn(f"{date(PAST[-2])} status=3", self.coordinator.texts["jobs/0"])
