@@ -413,7 +413,8 @@ static bool can_leave(const struct worker *worker)
         /* A fenced member saves its offsets in a last step of its own: see member_tick(). */
         bool awaits_commit = task_is_unsaved(task) && !is_fenced;
         /* A release hands a shard over sooner than the DELETE. */
-        bool owes_release = !assignment_has(task) && !is_fenced;
+        bool awaits_leader = worker->shutdown.state == SHUTDOWN_AWAITING_LEADER;
+        bool owes_release = (awaits_leader || !assignment_has(task)) && !is_fenced;
         if (!task_is_over(task) || awaits_commit || owes_release) {
             return false;
         }

@@ -257,8 +257,7 @@ static void check_input(struct worker *worker, int64_t now_ms)
         process->end_by_ms = min(process->end_by_ms, now_ms + LOST_INPUT_MS);
     }
     if (shutdown_has_begun(&worker->shutdown)) {
-        int64_t stop_at_ms = max(now_ms, worker->shutdown.wait_until_ms);
-        process->end_by_ms = min(process->end_by_ms, stop_at_ms + worker->options.stop_timeout_ms);
+        process->end_by_ms = min(process->end_by_ms, now_ms + worker->options.stop_timeout_ms);
         if (worker_is_done(worker)) {
             process->is_input_ended = input_end(process->input);
         }

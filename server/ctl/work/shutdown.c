@@ -10,7 +10,8 @@
 #include "server/system/clock.h"
 #include "server/system/log/log.h"
 
-/* How long the work of a leaving member goes on while no leader asks for its shards. */
+/* How long a leaving member keeps its shards while no leader asks for them. A release that the
+ * leader has asked for shares one entry with the next owner's assignment. */
 constexpr int64_t LEADER_WAIT_MS = 250;
 
 /* Signals within this time count as one: timeout(1) signals its child and then the process group,
@@ -101,7 +102,6 @@ static void enter_stopping(struct worker *worker)
         start_exit_timer(worker);
     }
     worker->shutdown.state = SHUTDOWN_STOPPING;
-    worker->shutdown.wait_until_ms = 0;
     for (struct work_task *task = worker->tasks; task != nullptr; task = task->next) {
         task->may_finish = false;
     }

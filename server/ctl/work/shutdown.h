@@ -24,9 +24,9 @@ constexpr int64_t SHUTDOWN_RELEASE_MS = 15000;
 enum shutdown_state {
     SHUTDOWN_NONE,
     SHUTDOWN_DRAINING,        /* the work goes on while the cluster moves the shards */
-    SHUTDOWN_AWAITING_LEADER, /* the work goes on until the leader asks for its shard */
+    SHUTDOWN_AWAITING_LEADER, /* all work stops, but its shard stays until the leader asks */
     SHUTDOWN_AWAITING_RUNS,   /* cron runs go on, since nobody might repeat them */
-    SHUTDOWN_STOPPING,        /* all work stops, and then the member leaves */
+    SHUTDOWN_STOPPING,        /* the member leaves as soon as its work has stopped */
     SHUTDOWN_OVER,            /* the loop ends with the process of --all-shards */
 };
 
@@ -42,7 +42,8 @@ struct shutdown {
     int status;               /* the exit status, unless an offset is lost */
 };
 
-/* Whether no work may start any more. A drain comes before that. */
+/* Whether all work but a cron run must stop. It learns that at once, since the signal may also have
+ * ended what it depends on. A drain comes before that. */
 static inline bool shutdown_has_begun(const struct shutdown *shutdown)
 {
     return shutdown->state > SHUTDOWN_DRAINING;

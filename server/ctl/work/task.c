@@ -404,9 +404,7 @@ static bool is_wanted(const struct work_task *task)
         return true;
     }
     bool finishes_cron_run = task->may_finish && task->has_run;
-    bool is_working = task->kind == TASK_WORK && task->state == TASK_RUNNING;
-    bool awaits_leader = is_working && task->worker->shutdown.state == SHUTDOWN_AWAITING_LEADER;
-    if (shutdown_has_begun(&task->worker->shutdown) && !awaits_leader) {
+    if (shutdown_has_begun(&task->worker->shutdown)) {
         return finishes_cron_run;
     }
     return !task->is_revoked || finishes_cron_run;
