@@ -332,40 +332,76 @@ static void load_offset(struct work_task *task, const json_t *entry)
     arena_close(&arena);
 }
 
-/* Returns NULL if the shard has a task. So a new owner epoch waits for the end of the old one. */
-static struct work_task *add_task(struct worker *worker,
-                                  json_t *busy,
+/* The shards that have tasks. Each value is the task's kind. */
+struct occupancy {
+    json_t *owned; /* those with a task of TASK_WORK */
+    json_t *busy;  /* those with any task but blocked work */
+};
+
+static void note_task(struct occupancy *occupancy, const struct work_task *task)
+{
+    if (task->kind == TASK_WORK) {
+        json_object_set_new(occupancy->owned, task->shard, json_integer(task->kind));
+    }
+    if (task->blocker == NULL) {
+        json_object_set_new(occupancy->busy, task->shard, json_integer(task->kind));
+    }
+}
+
+/* For work that has yet to start, blocked or not. */
+static void update_blocker(struct occupancy *occupancy, struct work_task *task)
+{
+    const json_t *kind = json_object_get(occupancy->busy, task->shard);
+    if (kind != NULL) {
+        task_block(task, json_integer_value(kind) == TASK_DISCARD ? "discard" : "prepare");
+    } else {
+        task_unblock(task);
+    }
+    note_task(occupancy, task);
+}
+
+static bool may_add_task(const json_t *taken, const char *shard)
+{
+    return json_object_get(taken, shard) == NULL && strchr(shard, '/') != NULL;
+}
+
+/* Returns NULL if the shard has work. So a new owner epoch waits for the end of the old one. */
+static struct work_task *add_work(struct worker *worker,
+                                  struct occupancy *occupancy,
                                   const char *shard,
                                   int64_t epoch)
 {
-    if (json_object_get(busy, shard) != NULL || strchr(shard, '/') == NULL) {
+    if (!may_add_task(occupancy->owned, shard)) {
         return NULL;
     }
-    json_object_set_new(busy, shard, json_true());
-    return task_add(worker, shard, epoch);
+    struct work_task *task = task_add(worker, shard, epoch);
+    update_blocker(occupancy, task);
+    return task;
 }
 
 /* A shard must be released even if this worker never saw its assignment. */
-static void add_releases(struct worker *worker, json_t *busy, json_t *release)
+static void add_releases(struct worker *worker, struct occupancy *occupancy, json_t *release)
 {
     const char *shard;
     json_t *owner_epoch;
     json_object_foreach(release, shard, owner_epoch)
     {
-        struct work_task *task = add_task(worker, busy, shard, json_integer_value(owner_epoch));
+        struct work_task *task =
+            add_work(worker, occupancy, shard, json_integer_value(owner_epoch));
         if (task != NULL) {
             task->is_revoked = true;
         }
     }
 }
 
-static void add_assigned(struct worker *worker, json_t *busy)
+static void add_assigned(struct worker *worker, struct occupancy *occupancy)
 {
     const char *shard;
     json_t *entry;
     json_object_foreach(worker->assignment, shard, entry)
     {
-        struct work_task *task = add_task(worker, busy, shard, number_of(entry, "owner_epoch"));
+        struct work_task *task =
+            add_work(worker, occupancy, shard, number_of(entry, "owner_epoch"));
         if (task != NULL) {
             load_offset(task, entry);
             log_event(LOG_LEVEL_INFO, "assigned shard=%s owner_epoch=%lld", task->shard,
@@ -374,39 +410,59 @@ static void add_assigned(struct worker *worker, json_t *busy)
     }
 }
 
-static void add_loads(struct worker *worker, json_t *busy, json_t *positions, enum task_kind kind)
+static void add_loads(struct worker *worker,
+                      struct occupancy *occupancy,
+                      json_t *positions,
+                      enum task_kind kind)
 {
     const char *shard;
     json_t *entry;
     json_object_foreach(positions, shard, entry)
     {
-        struct work_task *task = add_task(worker, busy, shard, 0);
-        if (task != NULL) {
-            const json_t *address = json_object_get(entry, "address");
-            struct copy copy;
-            copies_find(&worker->copies, shard, &copy);
-            task->kind = kind;
-            task->is_ready = kind == TASK_WARMUP && copy.is_loaded;
-            buf_append(&task->owner_address, json_string_value(address),
-                       json_string_length(address));
-            load_offset(task, entry);
+        if (!may_add_task(occupancy->busy, shard)) {
+            continue;
         }
+        struct work_task *task = task_add(worker, shard, 0);
+        const json_t *address = json_object_get(entry, "address");
+        struct copy copy;
+        copies_find(&worker->copies, shard, &copy);
+        task->kind = kind;
+        task->is_ready = kind == TASK_WARMUP && copy.is_loaded;
+        buf_append(&task->owner_address, json_string_value(address), json_string_length(address));
+        load_offset(task, entry);
+        note_task(occupancy, task);
     }
 }
 
-/* A shard gets only one task, so this order is also the precedence. */
-static void add_tasks(struct worker *worker, json_t *busy, json_t *response)
+/* A shard is busy with only one task, so this order is also the precedence. */
+static void add_tasks(struct worker *worker, struct occupancy *occupancy, json_t *response)
 {
-    add_releases(worker, busy, json_object_get(response, "release"));
+    add_releases(worker, occupancy, json_object_get(response, "release"));
     if (shutdown_has_begun(&worker->shutdown)) {
         return;
     }
-    copies_update(worker, busy, json_object_get(response, "prepare"));
-    add_assigned(worker, busy);
-    if (options_has_warm_up(&worker->options)) {
-        add_loads(worker, busy, json_object_get(response, "prepare"), TASK_WARMUP);
-        add_loads(worker, busy, json_object_get(response, "standby_positions"), TASK_STANDBY);
+    /* Work gets its copy first, since a copy that is ahead of it must be discarded. */
+    copies_update(worker, occupancy->busy, json_object_get(response, "prepare"));
+    for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
+        if (task->blocker != NULL) {
+            update_blocker(occupancy, task);
+        }
     }
+    add_assigned(worker, occupancy);
+    if (options_has_warm_up(&worker->options)) {
+        add_loads(worker, occupancy, json_object_get(response, "prepare"), TASK_WARMUP);
+        add_loads(worker, occupancy, json_object_get(response, "standby_positions"), TASK_STANDBY);
+    }
+}
+
+/* An idle copy would be discarded now. That of a load in progress must wait for the load's end. */
+static void drop_if_unwanted(struct work_task *task, const json_t *response)
+{
+    const struct worker *worker = task->worker;
+    bool is_announced = json_object_get(json_object_get(response, "prepare"), task->shard) != NULL;
+    bool is_assigned = json_object_get(worker->assignment, task->shard) != NULL;
+    bool is_listed = standby_is_listed(&worker->standby, task->shard);
+    task->is_dropped |= !is_announced && !is_assigned && !is_listed;
 }
 
 /* These three return whether the task remains. */
@@ -426,10 +482,11 @@ static bool update_standby(struct work_task *task, const json_t *response)
     bool is_taken_over = json_object_get(worker->assignment, task->shard) != NULL;
     task_renew(task);
     if (is_taken_over || (is_announced && copy.is_loaded)) {
-        /* Neither the work nor a move that has a copy waits for this load. */
+        /* The work, or a move that has a copy, waits for the end of this load but needs no result.
+         */
         task->is_revoked = true;
         task_kill(task, clock_boottime_ms());
-    } else if (!is_announced && !standby_is_listed(&worker->standby, task->shard)) {
+    } else if (task->is_dropped) {
         task->is_revoked = true;
     }
     return !task_is_over(task);
@@ -439,8 +496,10 @@ static bool update_task(struct work_task *task, const json_t *response)
 {
     switch (task->kind) {
         case TASK_WARMUP:
+            drop_if_unwanted(task, response);
             return update_warmup(task, response);
         case TASK_STANDBY:
+            drop_if_unwanted(task, response);
             return update_standby(task, response);
         case TASK_DISCARD:
             return !task_is_over(task);
@@ -485,7 +544,7 @@ static bool update_task(struct work_task *task, const json_t *response)
 
 void assignment_apply(struct worker *worker, json_t *response)
 {
-    json_t *busy = json_object(); /* the shards that have a task */
+    struct occupancy occupancy = {.owned = json_object(), .busy = json_object()};
     const json_t *stall_threshold_ms = json_object_get(response, "stall_threshold_ms");
     worker->stall_threshold_ms =
         stall_threshold_ms == NULL ? STALL_DEFAULT_MS : json_integer_value(stall_threshold_ms);
@@ -508,11 +567,12 @@ void assignment_apply(struct worker *worker, json_t *response)
             task_free(task);
             continue;
         }
-        json_object_set_new(busy, task->shard, json_true());
+        note_task(&occupancy, task);
         at = &task->next;
     }
-    add_tasks(worker, busy, response);
-    json_decref(busy);
+    add_tasks(worker, &occupancy, response);
+    json_decref(occupancy.owned);
+    json_decref(occupancy.busy);
 }
 
 /* ---- Leaving ---- */

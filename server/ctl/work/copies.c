@@ -47,6 +47,7 @@ void copies_note_run(const struct work_task *task, bool has_succeeded)
         copy.spread = random_spread();
     }
     copy.ended_ms = clock_boottime_ms();
+    copy.is_dropped = task->is_dropped;
     if (has_succeeded) {
         copy.offset = task->offset;
         copy.failures = 0;
@@ -116,9 +117,9 @@ void copies_update(struct worker *worker, json_t *busy, const json_t *prepare)
         struct copy copy;
         copies_find(copies, shard, &copy);
         bool is_rewound = json_integer_value(json_object_get(entry, "offset")) < copy.offset;
-        if (is_rewound) {
+        if (is_rewound || copy.is_dropped) {
             if (has_discard(&worker->options)) {
-                json_object_set_new(busy, shard, json_true());
+                json_object_set_new(busy, shard, json_integer(TASK_DISCARD));
             }
             discard(worker, shard);
         } else if (assigned != nullptr) {

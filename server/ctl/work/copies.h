@@ -15,6 +15,7 @@ struct copy {
     int64_t failures; /* consecutive ones */
     double spread;    /* of the refresh, so that copies that were loaded together drift apart */
     bool is_loaded;   /* some run has succeeded */
+    bool is_dropped;  /* see work_task.is_dropped, of the last run */
 };
 
 struct copies {
@@ -35,8 +36,8 @@ void copies_note_run(const struct work_task *task, bool has_succeeded);
  * have to remove what it has left on a disk. */
 void copies_unload(struct copies *copies);
 
-/* Decides about the copies of the shards that are not in [busy], which has those with a task. It
- * hands over those of assigned shards, and adds the shards whose work must wait for a discard. */
+/* Decides about the copies of the shards that are not in [busy], which has the kind of each shard's
+ * task. It hands over those of assigned shards, and adds the discards for which work must wait. */
 void copies_update(struct worker *worker, json_t *busy, const json_t *prepare);
 
 /* Starts the discards that are due. Returns when to call it again. */

@@ -156,12 +156,18 @@ static void send_stop(struct work_task *task)
     }
 }
 
-/* A load owns nothing. So where its own process would be killed, it is only given up. */
-static void update(struct work_task *task)
+/* The process is not killed for a load, which owns nothing. Nor is a load given up while work may
+ * still follow it, since its late result could replace what that work has written. */
+static int64_t give_up_at_ms(const struct work_task *task)
 {
     bool is_load = task->kind == TASK_WARMUP || task->kind == TASK_STANDBY;
-    bool is_stopping_load = is_load && task->state == TASK_STOPPING;
-    if (is_stopping_load && clock_boottime_ms() >= task_kill_at_ms(task)) {
+    bool may_give_up = task->state == TASK_STOPPING && shutdown_has_begun(&task->worker->shutdown);
+    return is_load && may_give_up ? task_kill_at_ms(task) : INT64_MAX;
+}
+
+static void update(struct work_task *task)
+{
+    if (clock_boottime_ms() >= give_up_at_ms(task)) {
         send_stop(task);
         shared_run_end(task, 0);
     }
@@ -191,8 +197,7 @@ static int64_t tick(struct work_task *task, int64_t now_ms)
     if (begins_stall_check) {
         return now_ms;
     }
-    /* shared_process_tick() has the deadlines of work. */
-    return task->kind == TASK_WORK ? INT64_MAX : task_kill_at_ms(task);
+    return give_up_at_ms(task); /* shared_process_tick() has the deadlines of work */
 }
 
 const struct runner shared_run_runner = {.start = start, .update = update, .tick = tick};

@@ -22,6 +22,11 @@ enum { STARTS_MS = 50 };
  * and then fails would never move to another worker. */
 enum { HEALTHY_MS = 60000, HEALTHY_WITH_PROGRESS_MS = 5000 };
 
+/* Work that is blocked for this long counts as failing, since a load may hang on the former owner.
+ * The count begins at that with which the leader moves a shard. */
+constexpr int64_t BLOCKED_MS = 5000;
+constexpr int64_t BLOCKED_FAILURES = 3;
+
 static const char idle_advice[] =
     "a command that is only idle must print the line '$ROSTER_CONTROL alive'";
 static struct log_rate warning_rate;
@@ -92,6 +97,39 @@ bool task_is_stopped(const struct work_task *task, int64_t now_ms)
     bool is_killed =
         process->command != NULL && now_ms >= process->kill_at_ms && !process->has_lost_input;
     return task->state == TASK_STOPPING || !lease_is_valid(&task->lease, now_ms) || is_killed;
+}
+
+/* ---- Blocked work ---- */
+
+void task_block(struct work_task *task, const char *blocker)
+{
+    if (task->blocker == NULL) {
+        task->blocked_fails_ms = clock_boottime_ms() + BLOCKED_MS;
+    }
+    task->blocker = blocker;
+}
+
+void task_unblock(struct work_task *task)
+{
+    task->blocker = NULL;
+    task->failures.count = 0; /* the work itself has not run */
+}
+
+static int64_t tick_blocked(struct work_task *task, int64_t now_ms)
+{
+    if (now_ms < task->blocked_fails_ms) {
+        return task->blocked_fails_ms;
+    }
+    char error[64];
+    snprintf(error, sizeof error, "the work cannot start until %s returns", task->blocker);
+    if (task->failures.count == 0) {
+        log_limited(&warning_rate, LOG_LEVEL_WARN, "blocked shard=%s reason=\"%s\"", task->shard,
+                    error);
+        task->failures.count = BLOCKED_FAILURES - 1;
+    }
+    failures_add(&task->failures, error);
+    task->blocked_fails_ms = now_ms + BLOCKED_MS;
+    return task->blocked_fails_ms;
 }
 
 /* ---- Runs ---- */
@@ -436,6 +474,9 @@ static int64_t tick_idle(struct work_task *task, int64_t now_ms)
     }
     if (!is_wanted(task) || !lease_is_valid(&task->lease, now_ms)) {
         return INT64_MAX;
+    }
+    if (task->blocker != NULL) {
+        return tick_blocked(task, now_ms);
     }
     if (now_ms < task->restart_at_ms) {
         return task->restart_at_ms;

@@ -12,7 +12,8 @@
  * command. The line is ignored if the command has already been told to stop.
  *
  * The other kinds of task run --prepare or --discard once, for a shard that this member does not
- * work on. A shard has at most one task that is not over, so its commands never overlap.
+ * work on. A shard has at most one of them. While it has one, its work is *blocked* and does not
+ * start, so the shard's commands never overlap.
  *
  * With --all-shards, "the command" of a task is its part of one process: see runner.h. */
 #ifndef CTL_WORK_TASK_H
@@ -74,8 +75,11 @@ struct work_task {
 
     enum task_kind kind;
     bool is_ready;    /* a task of another kind than TASK_WORK has done its job */
+    bool is_dropped;  /* its copy was wanted for nothing at some time, so no work may get it */
     bool is_end_sent; /* a heartbeat was sent after the end of such a task */
     struct buf owner_address;
+    const char *blocker;      /* "prepare" or "discard" while the work is blocked; otherwise NULL */
+    int64_t blocked_fails_ms; /* when blocked work next counts as failing */
 
     struct work_command *command; /* NULL with --all-shards */
     struct shared_run run;        /* with --all-shards */
@@ -108,6 +112,10 @@ void task_report(struct work_task *task, int64_t offset, struct span metadata);
 /* Counts a finish that the leader has rejected as a failure. The command restarts after a backoff.
  */
 void task_fail_finish(struct work_task *task, struct span reason, int64_t now_ms);
+
+/* Blocks new work, or changes what blocked work waits for. [blocker] must be a literal. */
+void task_block(struct work_task *task, const char *blocker);
+void task_unblock(struct work_task *task);
 
 /* Starts, stops or kills the command as needed. Returns when to call it again. */
 int64_t task_tick(struct work_task *task, int64_t now_ms);

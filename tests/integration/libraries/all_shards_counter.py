@@ -78,9 +78,7 @@ class Run:
         note_copy("prepare", self.name)
         if (SCENARIO / "hang").exists():
             note_copy("hanging", self.name)
-        wait_until(lambda: self.stop.is_set() or not (SCENARIO / "hang").exists())
-        if self.stop.is_set():
-            return "stopped"
+        wait_until(lambda: not (SCENARIO / "hang").exists())  # It outlasts its stop event.
         if (SCENARIO / "fail").exists():
             raise OSError("the load has failed")
         note_copy("loaded", self.name)

@@ -369,6 +369,46 @@ class LongSession(AllShards):
         self.say(again, "stopped")
         self.assertEqual(self.event("start")["offset"], 0)
 
+    def take_over_during_a_load(self, *options):
+        """Returns the stop event of a standby's load, whose shard is now assigned."""
+        node = self.coordinator
+        standby = {"version": 1, "refresh_ms": 0, "shards": [A]}
+        node.extra = {"standby": standby, "standby_positions": {A: {"offset": 0, "text": ""}}}
+        self.start({}, "--warm-up", *options)
+        self.event("prepare")
+        with node.lock:
+            node.extra = {"standby": {**standby, "version": 2, "shards": []}}
+            node.assign({A: 5})
+        return self.event("stop")
+
+    def test_work_fails_while_it_waits_for_a_cancelled_load(self):
+        stop = self.take_over_during_a_load("--stop-timeout=100ms")
+        self.wait_sent("failures")
+        error = "the work cannot start until prepare returns"
+        self.assertEqual(
+            self.sent("failures")[0], {"owner_epoch": 5, "count": 3, "last_error": error}
+        )
+        self.assertEqual(self.events("start"), [])
+
+        self.say(stop, "ready")
+        self.event("start")
+        self.wait(lambda: self.sent("failures")[-1]["count"] == 0, "it is still failing")
+        self.assertEqual((len(self.pids()), self.events("discard")), (1, []))
+
+    def test_a_shard_is_released_beside_a_cancelled_load(self):
+        stop = self.take_over_during_a_load()
+        self.coordinator.assign({})
+        self.assertEqual(self.wait_sent("released"), 5)
+        self.say(stop, "ready")
+        self.event("discard")
+        self.assertEqual(self.events("start"), [])
+
+    def test_a_shutdown_gives_up_a_cancelled_load(self):
+        self.take_over_during_a_load()
+        self.worker.signal(signal.SIGTERM)
+        self.assertEqual(self.worker.wait(), 0)
+        self.assertIn("command_ended status=0", self.worker.log())
+
     def test_a_shutdown_without_a_process_drops_its_copies(self):
         self.coordinator.prepare = {A: {"offset": 4, "text": ""}}
         fail_again = '[ ! -e "$T/pids" ] || exit 1; '

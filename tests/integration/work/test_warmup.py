@@ -46,6 +46,24 @@ class Warmup(fixtures.WorkTest):
             self.coordinator.assign({"jobs/0": 1})
         self.assertEqual(worker.wait_trace("seen"), "stopped")
 
+    def test_work_that_waits_for_a_warmup_fails_and_is_released(self):
+        node = self.coordinator
+
+        def sent(field):
+            return [e.body[field] for e in node.of("heartbeat") if field in e.body]
+
+        node.prepare = {"jobs/0": {}}
+        stubborn = "trap '' TERM; echo >$T/w; " + FOREVER
+        worker = self.work("echo >$T/started", "--stop-timeout=1h", "--prepare", stubborn)
+        worker.wait_trace("w")
+        with node.lock:
+            node.prepare = {}
+            node.assign({"jobs/0": 1})
+        self.assertEqual(self.wait(lambda: sent("failures"), "no failure")[0]["jobs/0"]["count"], 3)
+        node.assign({})
+        self.assertEqual(self.wait(lambda: sent("released"), "no release")[0], {"jobs/0": 1})
+        self.assertIsNone(worker.trace("started"))
+
     def test_a_fenced_worker_ends_its_drain(self):
         self.coordinator.assign({"jobs/0": 1})
         worker = self.work("echo >$T/started; " + FOREVER, "--drain-timeout=3600s")
