@@ -196,6 +196,9 @@ def test_an_installed_release_keeps_its_storage_class(template, claim, tmp_path)
     "values",
     [
         "provisioning: {topics: {t: {shards: [a, NAME]}}}",
+        "provisioning: {topics: {t: {shards: [a], requires: {a: [gpu, NAME]}}}}",
+        "podLabels: {tier: NAME}",
+        "nodeSelector: {tier: NAME}",
         "provisioning: {acls: {ann: [{role: worker, groups: [NAME]}]}}",
         "provisioning: {acls: {ann: [{role: worker, topics: [NAME]}]}}",
         "provisioning: {quotas: [{user: NAME, request_percentage: 50}]}",
@@ -209,14 +212,21 @@ def test_an_installed_release_keeps_its_storage_class(template, claim, tmp_path)
 def test_a_name_arrives_unchanged_or_is_rejected(template, values):
     if values.startswith("provisioning"):
         template = template.replace("statefulset", "provisioning")
-    for name in "81384788765712384", "no", "010":
+    for name in "81384788765712384", "no", "010", "3.10":
         done = attempt(template, values.replace("NAME", name))
         assert done.returncode != 0 and "string" in done.stderr, name
         assert re.search(f'["=]{name}"', run(template, values.replace("NAME", f'"{name}"')))
 
 
 @pytest.mark.parametrize(
-    "entry", ["topics: {NAME: {partitions: 1}}", "groups: {NAME: {}}", "acls: {NAME: []}"]
+    "entry",
+    [
+        "topics: {NAME: {partitions: 1}}",
+        "topics: {t: {shards: [a], requires: {NAME: [gpu]}}}",
+        "topics: {t: {shards: [a], weights: {NAME: 2}}}",
+        "groups: {NAME: {}}",
+        "acls: {NAME: []}",
+    ],
 )
 def test_a_key_that_has_become_a_boolean_is_rejected(template, entry):
     template = template.replace("statefulset", "provisioning")
@@ -224,3 +234,12 @@ def test_a_key_that_has_become_a_boolean_is_rejected(template, entry):
     done = attempt(template, values.replace("NAME", "no"))
     assert done.returncode != 0 and "false" in done.stderr
     assert '"no":' in run(template, values.replace("NAME", '"no"'))
+
+
+@pytest.mark.parametrize(
+    "values", ["podLabels: {on: x}", "nodeSelector: {on: x}", "monitoring: {labels: {on: x}}"]
+)
+def test_a_label_whose_key_has_become_a_boolean_is_rejected(template, values):
+    done = attempt(template, values)
+    assert done.returncode != 0 and "true" in done.stderr
+    run(template, values.replace("on:", '"on":'))
