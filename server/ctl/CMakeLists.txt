@@ -68,6 +68,9 @@ add_executable(rosterctl
     commands/group_set.c
     commands/groups.c
     commands/list_command.c
+    commands/list_line.c
+    commands/list_review.c
+    commands/listed_topic.c
     commands/named_shards.c
     commands/requirements.c
     commands/offsets_csv.c
@@ -88,6 +91,7 @@ add_executable(rosterctl
     commands/shard_sync.c
     commands/topic_import.c
     commands/topics.c
+    commands/typed_label.c
     commands/upgrade.c
     commands/user.c
     manifest/acl_changes.c

@@ -99,6 +99,7 @@ struct ctl {
         const char *parents;
         const char *require;
         bool requires_nothing;
+        bool replaces;
     } shard_create;
     struct {
         bool is_plaintext;

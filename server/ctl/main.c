@@ -156,6 +156,27 @@ static bool take_own_options(struct ctl *ctl, const struct line *line, struct ar
     return true;
 }
 
+/* In `shard create t acme --require gpu eu`, which is also what a shell makes of {gpu,eu}, the
+ * second label would become a shard. Call this when [line] has only the operands. */
+static bool check_stray_labels(const struct line *line)
+{
+    int first = line->argc; /* of the operands that follow the option */
+    for (int i = line->options_count; i-- > 0;) {
+        first -= line->options[i].words_after;
+        bool is_followed =
+            strcmp(line->options[i].name, "require") == 0 && line->options[i].words_after > 0;
+        bool follows_shard = first > 1;
+        if (is_followed && follows_shard) {
+            ctl_error(
+                "'%s' may be a label or a shard; join labels with commas, and keep the "
+                "shards' names together",
+                line->argv[first]);
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Leaves only the operands in [line]. */
 static bool take_command(struct line *line)
 {
@@ -255,7 +276,7 @@ static enum ctl_status dispatch(struct ctl *ctl, struct line *line, struct arena
     if (!take_command(line)) {
         return CTL_USAGE;
     }
-    if (!take_own_options(ctl, line, arena)) {
+    if (!take_own_options(ctl, line, arena) || !check_stray_labels(line)) {
         return CTL_USAGE;
     }
     ctl_command *command = line->command->run;

@@ -37,6 +37,14 @@ static const char *name_of(const struct option *table, int key)
     return table->name;
 }
 
+static void add_word(struct line *line, char *word)
+{
+    line->argv[line->argc++] = word;
+    if (line->options_count > 0) {
+        line->options[line->options_count - 1].words_after++;
+    }
+}
+
 void line_parse(struct line *line, int argc, char **argv)
 {
     /* Options may precede the command's name, so the table has those of all commands. */
@@ -52,7 +60,7 @@ void line_parse(struct line *line, int argc, char **argv)
     int key;
     while ((key = getopt_long(argc, argv, SHORT_OPTIONS, table, NULL)) != -1) {
         if (key == KEY_WORD) {
-            line->argv[line->argc++] = optarg;
+            add_word(line, optarg);
         } else if (key == KEY_WITHOUT_VALUE) {
             line->unfinished = name_of(table, optopt);
         } else if (key == KEY_UNKNOWN) {
@@ -70,7 +78,7 @@ void line_parse(struct line *line, int argc, char **argv)
 
     /* Everything after "--" is a word. */
     while (optind < argc) {
-        line->argv[line->argc++] = argv[optind++];
+        add_word(line, argv[optind++]);
     }
     line->argv[line->argc] = NULL;
     line->command = commands_find(line->argc, line->argv);

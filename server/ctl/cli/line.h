@@ -14,6 +14,7 @@ struct line {
     struct {
         const char *name;
         const char *value; /* NULL: a flag */
+        int words_after;   /* up to the next option */
     } options[LINE_OPTIONS_MAX];
     int options_count;
     bool has_too_many_options;

@@ -180,9 +180,32 @@ static void print(const struct ctl *ctl,
     }
 }
 
-/* [argv] has the topic, and then the names. */
+/* For these two, [argv] has the topic, and then the names. */
+
+static enum ctl_status guard_removal(struct ctl *ctl, const json_t *labels, int argc, char **argv)
+{
+    json_t *names = json_array();
+    for (int i = 1; i < argc; i++) {
+        json_array_append_new(names, json_string(argv[i]));
+    }
+    const char *text = ctl->shard_create.parents;
+    json_t *parents = text == NULL ? NULL : named_shards_parse(text);
+    enum ctl_status status = requirements_guard_removal(ctl, argv[0], names, parents, labels);
+    json_decref(parents);
+    json_decref(names);
+    return status;
+}
+
 static enum ctl_status guard(struct ctl *ctl, json_t *labels, int argc, char **argv)
 {
+    /* --require reads like an addition, whereas --require-nothing says what it does. */
+    if (!ctl->shard_create.replaces && !ctl->shard_create.requires_nothing) {
+        enum ctl_status status = guard_removal(ctl, labels, argc, argv);
+        if (status != CTL_OK) {
+            return status;
+        }
+    }
+
     json_t *labels_by_name = json_object();
     for (int i = 1; i < argc; i++) {
         json_object_set(labels_by_name, argv[i], labels);
@@ -267,6 +290,11 @@ enum ctl_status named_shards_create(struct ctl *ctl, int argc, char **argv)
     const char *require = ctl->shard_create.require;
     if (require != NULL && ctl->shard_create.requires_nothing) {
         ctl_error("specify only one of --require and --require-nothing");
+        return CTL_USAGE;
+    }
+    bool sets_labels = require != NULL || ctl->shard_create.requires_nothing;
+    if (ctl->shard_create.replaces && !sets_labels) {
+        ctl_error("--replace requires --require");
         return CTL_USAGE;
     }
 

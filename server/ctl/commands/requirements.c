@@ -3,26 +3,28 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/core/state/topic/label_list.h"
+#include "server/core/limits.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/client/shard_filter.h"
 #include "server/ctl/commands/named_shards.h"
+#include "server/ctl/commands/typed_label.h"
 #include "server/ctl/manifest/manifest.h"
 
 constexpr size_t PLAN_BATCH = 1000; /* shards in one request */
+constexpr size_t SHOWN_SHARDS = 10;
 
 json_t *requirements_parse(const char *text)
 {
     json_t *labels = json_array();
     for (const char *at = text;; at++) {
         size_t len = strcspn(at, ",");
-        json_t *label = label_is_legal(span_of(at, len)) ? json_stringn(at, len) : nullptr;
-        if (label == nullptr) {
-            ctl_error("invalid label '%.*s': must be " LABEL_FORM, (int)len, at);
+        const char *problem = typed_label_check(span_of(at, len));
+        if (problem != nullptr) {
+            ctl_error("invalid label '%.*s': %s", (int)len, at, problem);
             json_decref(labels);
             return nullptr;
         }
-        json_array_append_new(labels, label);
+        json_array_append_new(labels, json_stringn(at, len));
         at += len;
         if (*at == '\0') {
             return labels;
@@ -78,9 +80,82 @@ static enum ctl_status fetch_labels(struct client *client,
     return status;
 }
 
-enum ctl_status requirements_fetch(struct client *client, const char *topic, json_t *labels_by_name)
+/* ---- Labels that a change would remove ---- */
+
+/* Adds those of the [labels] to [set] that are not [excluded]. Both of these may be NULL. */
+static void add_labels(json_t *set, const json_t *labels, const json_t *excluded)
 {
-    return fetch_labels(client, topic, nullptr, labels_by_name);
+    for (size_t i = 0; i < json_array_size(labels); i++) {
+        json_t *label = json_array_get(labels, i);
+        if (!manifest_contains(excluded, label) && !manifest_contains(set, label)) {
+            json_array_append(set, label);
+        }
+    }
+}
+
+/* Returns a new array. [current] has the labels by name. */
+static json_t *find_lost(const json_t *current,
+                         const char *name,
+                         const json_t *parents,
+                         const json_t *labels)
+{
+    json_t *lost = json_array();
+    const json_t *own = json_object_get(current, name);
+    if (own != nullptr) {
+        add_labels(lost, own, labels);
+        return lost;
+    }
+    for (size_t i = 0; i < json_array_size(parents); i++) {
+        const char *parent = json_string_value(json_array_get(parents, i));
+        add_labels(lost, json_object_get(current, parent), labels);
+    }
+    return lost;
+}
+
+static void add_ids(json_t *ids, const char *topic, const json_t *names)
+{
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        shard_filter_add(ids, topic, json_string_value(json_array_get(names, i)));
+    }
+}
+
+enum ctl_status requirements_guard_removal(struct ctl *ctl,
+                                           const char *topic,
+                                           const json_t *names,
+                                           const json_t *parents,
+                                           const json_t *labels)
+{
+    json_t *current = json_object();
+    json_t *ids = json_object();
+    add_ids(ids, topic, names);
+    add_ids(ids, topic, parents);
+    enum ctl_status status = fetch_labels(ctl->client, topic, ids, current);
+    json_decref(ids);
+
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(names) && status == CTL_OK; i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        json_t *lost = find_lost(current, name, parents, labels);
+        if (json_array_size(lost) > 0) {
+            count++;
+        }
+        if (json_array_size(lost) > 0 && count <= SHOWN_SHARDS) {
+            json_t *text = requirements_format(lost);
+            ctl_error("shard %s/%s would lose the requirement %s", topic, name,
+                      json_string_value(text));
+            json_decref(text);
+        }
+        json_decref(lost);
+    }
+    json_decref(current);
+    if (count == 0) {
+        return status;
+    }
+    if (count > SHOWN_SHARDS) {
+        ctl_error("in all, %zu shards would lose a requirement", count);
+    }
+    ctl_error("Nothing was changed. Give --require all labels that are to stay, or add --replace.");
+    return CTL_REJECTED;
 }
 
 /* ---- The guard ---- */
@@ -91,16 +166,19 @@ struct losses {
     bool has_others; /* groups that no plan names */
 };
 
-/* Takes ownership of [body]. */
-static enum ctl_status add_plan(struct ctl *ctl,
-                                const char *topic,
-                                json_t *body,
-                                struct losses *losses)
+/* Takes ownership of [body]. [*plan] is NULL if the topic is missing. */
+static enum ctl_status fetch_plan(struct ctl *ctl, const char *topic, json_t *body, json_t **plan)
 {
-    json_t *plan;
     char *path = client_path("/v1/topics/", topic, "/shards/plan");
     enum ctl_status status = client_request_ignoring(ctl->client, "POST", path, body,
-                                                     "UNKNOWN_TOPIC_OR_PARTITION", &plan);
+                                                     "UNKNOWN_TOPIC_OR_PARTITION", plan);
+    json_decref(body);
+    free(path);
+    return status;
+}
+
+static void add_losses(struct losses *losses, const char *topic, const json_t *plan)
+{
     const json_t *groups = json_object_get(plan, "groups");
     for (size_t i = 0; i < json_array_size(groups); i++) {
         json_t *group = json_array_get(groups, i);
@@ -117,9 +195,18 @@ static enum ctl_status add_plan(struct ctl *ctl,
     if ((size_t)ctl_integer(plan, "group_count") > json_array_size(groups)) {
         losses->has_others = true;
     }
+}
+
+/* Takes ownership of [body]. */
+static enum ctl_status add_plan(struct ctl *ctl,
+                                const char *topic,
+                                json_t *body,
+                                struct losses *losses)
+{
+    json_t *plan;
+    enum ctl_status status = fetch_plan(ctl, topic, body, &plan);
+    add_losses(losses, topic, plan);
     json_decref(plan);
-    json_decref(body);
-    free(path);
     return status;
 }
 
@@ -135,10 +222,8 @@ static void report_group(const json_t *group)
     json_decref(missing);
 }
 
-/* Closes [losses]. [status] is that of the plans. */
-static enum ctl_status conclude(const struct ctl *ctl,
-                                struct losses *losses,
-                                enum ctl_status status)
+/* Closes [losses], and returns whether there were any. */
+static bool report_losses(struct losses *losses)
 {
     const char *name;
     const json_t *group;
@@ -151,8 +236,17 @@ static enum ctl_status conclude(const struct ctl *ctl,
     }
     bool has_losses = losses->has_others || json_object_size(losses->groups) > 0;
     json_decref(losses->groups);
+    return has_losses;
+}
 
-    /* A sync may also be sent to the port for workers, which has no plans. */
+/* Closes [losses]. [status] is that of the plans. */
+static enum ctl_status conclude(const struct ctl *ctl,
+                                struct losses *losses,
+                                enum ctl_status status)
+{
+    bool has_losses = report_losses(losses);
+
+    /* The port for workers changes shards, but has no plans. */
     if (status == CTL_USAGE) {
         ctl_error(
             "to change requirements without checking that all shards keep an owner, add --execute");
@@ -168,21 +262,38 @@ static enum ctl_status conclude(const struct ctl *ctl,
     return CTL_REJECTED;
 }
 
+/* Returns a new array for plans. Shards with the same labels tend to have the same result, so they
+ * stand together. */
+static json_t *plan_items(json_t *labels_by_name)
+{
+    const char *key;
+    json_t *value;
+    json_t *items_by_labels = json_object();
+    json_object_foreach(labels_by_name, key, value)
+    {
+        if (json_array_size(value) > 0) {
+            json_t *text = manifest_format(value);
+            json_t *same =
+                manifest_get_or_add(items_by_labels, json_string_value(text), json_array());
+            json_array_append_new(same, json_pack("{ss sO}", "name", key, "requires", value));
+            json_decref(text);
+        }
+    }
+    json_t *items = json_array();
+    json_object_foreach(items_by_labels, key, value)
+    {
+        json_array_extend(items, value);
+    }
+    json_decref(items_by_labels);
+    return items;
+}
+
 enum ctl_status requirements_guard(struct ctl *ctl, const char *topic, json_t *labels_by_name)
 {
     if (ctl->executes) {
         return CTL_OK;
     }
-    const char *name;
-    json_t *labels;
-    json_t *items = json_array();
-    json_object_foreach(labels_by_name, name, labels)
-    {
-        if (json_array_size(labels) > 0) {
-            json_array_append_new(items, json_pack("{ss sO}", "name", name, "requires", labels));
-        }
-    }
-
+    json_t *items = plan_items(labels_by_name);
     struct losses losses = {.groups = json_object()};
     enum ctl_status status = CTL_OK;
     for (size_t at = 0; at < json_array_size(items) && status == CTL_OK;) {
@@ -191,6 +302,103 @@ enum ctl_status requirements_guard(struct ctl *ctl, const char *topic, json_t *l
     }
     json_decref(items);
     return conclude(ctl, &losses, status);
+}
+
+/* A plan counts the shards that would stop, but names only one for each group. So this halves a
+ * batch until all of its shards stop, or none does. */
+struct search {
+    struct ctl *ctl;
+    const char *topic;
+    struct losses losses;
+    json_t *stopped;
+    json_t *batches; /* those that are still to be examined, the next one last */
+};
+
+/* A plan is rejected if it has more labels than a topic may have. */
+static bool has_too_many_labels(const json_t *batch)
+{
+    json_t *labels = json_array();
+    for (size_t i = 0; i < json_array_size(batch) && json_array_size(labels) <= LIMIT_TOPIC_LABELS;
+         i++) {
+        add_labels(labels, json_object_get(json_array_get(batch, i), "requires"), nullptr);
+    }
+    bool is_too_many = json_array_size(labels) > LIMIT_TOPIC_LABELS;
+    json_decref(labels);
+    return is_too_many;
+}
+
+static bool stops_all(const json_t *plan, size_t count)
+{
+    const json_t *groups = json_object_get(plan, "groups");
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        if ((size_t)ctl_integer(json_array_get(groups, i), "shard_count") == count) {
+            return true;
+        }
+    }
+    return count == 1 && ctl_integer(plan, "group_count") > 0; /* the group may be hidden */
+}
+
+static void halve(struct search *search, const json_t *batch)
+{
+    json_t *first = json_array();
+    json_t *second = json_array();
+    size_t count = json_array_size(batch);
+    for (size_t i = 0; i < count; i++) {
+        json_array_append(i < count / 2 ? first : second, json_array_get(batch, i));
+    }
+    json_array_append_new(search->batches, second);
+    json_array_append_new(search->batches, first);
+}
+
+static enum ctl_status examine(struct search *search, json_t *batch)
+{
+    size_t count = json_array_size(batch);
+    if (count > 1 && has_too_many_labels(batch)) {
+        halve(search, batch);
+        return CTL_OK;
+    }
+    json_t *plan;
+    enum ctl_status status =
+        fetch_plan(search->ctl, search->topic, json_pack("{sO}", "shards", batch), &plan);
+    if (stops_all(plan, count)) {
+        add_losses(&search->losses, search->topic, plan);
+        for (size_t i = 0; i < count; i++) {
+            json_object_set(search->stopped, ctl_text(json_array_get(batch, i), "name"),
+                            json_true());
+        }
+    } else if (ctl_integer(plan, "group_count") > 0) {
+        halve(search, batch);
+    }
+    json_decref(plan);
+    return status;
+}
+
+enum ctl_status requirements_find_stopped(struct ctl *ctl,
+                                          const char *topic,
+                                          json_t *labels_by_name,
+                                          json_t *stopped)
+{
+    if (ctl->executes) {
+        return CTL_OK;
+    }
+    json_t *items = plan_items(labels_by_name);
+    struct search search = {ctl, topic, {.groups = json_object()}, stopped, json_array()};
+    for (size_t at = 0; at < json_array_size(items);) {
+        json_array_insert_new(search.batches, 0, named_shards_next_batch(items, PLAN_BATCH, &at));
+    }
+    json_decref(items);
+
+    enum ctl_status status = CTL_OK;
+    while (status == CTL_OK && json_array_size(search.batches) > 0) {
+        size_t last = json_array_size(search.batches) - 1;
+        json_t *batch = json_incref(json_array_get(search.batches, last));
+        json_array_remove(search.batches, last);
+        status = examine(&search, batch);
+        json_decref(batch);
+    }
+    json_decref(search.batches);
+    report_losses(&search.losses);
+    return status;
 }
 
 enum ctl_status requirements_guard_merge(struct ctl *ctl,

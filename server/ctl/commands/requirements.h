@@ -12,11 +12,21 @@ bool requirements_are_same(const json_t *a, const json_t *b);
 /* Returns a new string with commas between the labels, or JSON null if there are none. */
 json_t *requirements_format(const json_t *labels);
 
-/* Adds the labels of each named shard to the object [labels_by_name], an empty array if it has
- * none. A missing topic has no shards. */
-enum ctl_status requirements_fetch(struct client *client,
-                                   const char *topic,
-                                   json_t *labels_by_name);
+/* For `shard create`, which gives [labels] to the shards in the array [names]. Returns CTL_REJECTED
+ * after naming those that would lose a label: one of their own, or if they are new, one that they
+ * would inherit from the array [parents], which may be NULL. */
+enum ctl_status requirements_guard_removal(struct ctl *ctl,
+                                           const char *topic,
+                                           const json_t *names,
+                                           const json_t *parents,
+                                           const json_t *labels);
+
+/* Adds to the object [stopped] the names of those shards that would lose their owner if they got
+ * their labels, and prints the groups. With --execute it finds none. */
+enum ctl_status requirements_find_stopped(struct ctl *ctl,
+                                          const char *topic,
+                                          json_t *labels_by_name,
+                                          json_t *stopped);
 
 /* These name the groups in which a shard would lose its owner, and then return CTL_REJECTED. With
  * --execute they ask nothing. In a dry run of `apply` they only warn. */

@@ -6,18 +6,16 @@
 
 #include "rpc/base/ensure.h"
 #include "server/ctl/cli/interrupt.h"
-#include "server/ctl/cli/list.h"
 #include "server/ctl/cli/terminal.h"
 #include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/list_command.h"
-#include "server/ctl/commands/requirements.h"
+#include "server/ctl/commands/list_review.h"
 
 enum {
     ATTEMPTS_MAX = 5,
     BACKOFF_MS = 50, /* it doubles with each conflict */
     SYNC_MS = 25000, /* how long the leader may take for a large list */
-    SHOWN_INVALID_NAMES = 10,
 };
 
 struct shard_sync {
@@ -25,7 +23,7 @@ struct shard_sync {
     struct client *client;
     const char *topic;
     char **command;
-    enum list_format format;
+    struct list_review list; /* of the latest attempt */
 };
 
 /* A missing topic has version 0. */
@@ -41,59 +39,8 @@ static enum ctl_status read_version(const struct shard_sync *sync, json_int_t *v
     return status;
 }
 
-/* Returns a new object with the requirements in [items] that differ from the [current] ones. */
-static json_t *find_changes(const json_t *items, const json_t *current)
-{
-    json_t *changes = json_object();
-    for (size_t i = 0; i < json_array_size(items); i++) {
-        const json_t *item = json_array_get(items, i);
-        json_t *labels = json_object_get(item, "requires");
-        const json_t *old = json_object_get(current, ctl_text(item, "name"));
-        if (labels != NULL && old != NULL && !requirements_are_same(labels, old)) {
-            json_object_set(changes, ctl_text(item, "name"), labels);
-        }
-    }
-    return changes;
-}
-
-/* A request has room for fewer shards if they have requirements, so it omits those that stay. */
-static void omit_unchanged(json_t *items, const json_t *current, const json_t *changes)
-{
-    for (size_t i = 0; i < json_array_size(items); i++) {
-        json_t *item = json_array_get(items, i);
-        const char *name = ctl_text(item, "name");
-        bool stays =
-            json_object_get(current, name) != NULL && json_object_get(changes, name) == NULL;
-        if (!json_is_object(item) || !stays) {
-            continue;
-        }
-        json_object_del(item, "requires");
-        if (json_object_size(item) == 1) {
-            json_array_set(items, i, json_object_get(item, "name"));
-        }
-    }
-}
-
-/* The version covers what this reads, so a concurrent change is a conflict. */
-static enum ctl_status review_requirements(const struct shard_sync *sync, json_t *items)
-{
-    if (!list_has_values(items, "requires")) {
-        return CTL_OK;
-    }
-    json_t *current = json_object();
-    enum ctl_status status = requirements_fetch(sync->client, sync->topic, current);
-    json_t *changes = find_changes(items, current);
-    if (status == CTL_OK) {
-        status = requirements_guard(sync->ctl, sync->topic, changes);
-    }
-    omit_unchanged(items, current, changes);
-    json_decref(changes);
-    json_decref(current);
-    return status;
-}
-
 /* After a conflict, the result is CTL_OK without a [*response]. */
-static enum ctl_status try_sync(const struct shard_sync *sync, json_t **response)
+static enum ctl_status try_sync(struct shard_sync *sync, json_t **response)
 {
     /* The version is read before the list. A shard that is newer than the list has then changed the
      * version, and cannot be unlisted for being absent from it. */
@@ -102,18 +49,18 @@ static enum ctl_status try_sync(const struct shard_sync *sync, json_t **response
     if (status != CTL_OK) {
         return status;
     }
-    json_t *items = NULL;
-    status = list_command_run(sync->command, sync->format, &items);
-    if (status != CTL_OK) {
-        return status;
+    list_review_close(&sync->list);
+    if (!list_command_run(sync->command, &sync->list.text)) {
+        return CTL_USAGE;
     }
-    status = review_requirements(sync, items);
+    /* The version also covers the shards that this reads. */
+    json_t *items = NULL;
+    status = list_review_run(&sync->list, sync->ctl, sync->topic, &items);
     if (status != CTL_OK) {
-        json_decref(items);
         return status;
     }
 
-    const char *field = sync->format == LIST_OF_NAMES ? "names" : "stream_shards";
+    const char *field = sync->list.format == LIST_OF_NAMES ? "names" : "stream_shards";
     json_t *body = json_pack("{sI so}", "if_version", version, field, items);
     char *path = client_path("/v1/topics/", sync->topic, "/shards");
     status = client_put_conditional(sync->client, path, body, SYNC_MS, response);
@@ -131,7 +78,7 @@ static void back_off(int conflicts)
     usleep(random % max_ms * 1000);
 }
 
-static enum ctl_status sync_with_retries(const struct shard_sync *sync, json_t **response)
+static enum ctl_status sync_with_retries(struct shard_sync *sync, json_t **response)
 {
     for (int attempt = 1;; attempt++) {
         enum ctl_status status = try_sync(sync, response);
@@ -172,22 +119,13 @@ static void print(const struct ctl *ctl, const char *topic, const json_t *respon
     terminal_print("\n");
 }
 
-static void report_invalid(const json_t *names)
-{
-    fflush(stdout);
-    ctl_error(
-        "the rest of the list applies, but no unlisted shard expires until it is corrected; "
-        "invalid shard names: %zu, such as",
-        json_array_size(names));
-    for (size_t i = 0; i < json_array_size(names) && i < SHOWN_INVALID_NAMES; i++) {
-        ctl_error_continue("  '%s'", json_string_value(json_array_get(names, i)));
-    }
-}
-
 static enum ctl_status run(struct ctl *ctl, char **argv, enum list_format format)
 {
-    const struct shard_sync sync = {
-        .ctl = ctl, .client = ctl->client, .topic = argv[0], .command = argv + 1, .format = format};
+    struct shard_sync sync = {.ctl = ctl,
+                              .client = ctl->client,
+                              .topic = argv[0],
+                              .command = argv + 1,
+                              .list.format = format};
     if (!time_limit_is_set()) {
         client_set_timeout(ctl->client, CLIENT_TIMEOUT_MS + SYNC_MS);
     }
@@ -197,13 +135,15 @@ static enum ctl_status run(struct ctl *ctl, char **argv, enum list_format format
     enum ctl_status status = sync_with_retries(&sync, &response);
     if (status == CTL_OK) {
         print(ctl, sync.topic, response);
-        if (count_of(response, "invalid") > 0) {
-            report_invalid(json_object_get(response, "invalid"));
-            status = CTL_REJECTED;
-        }
-    } else if (status == CTL_UNKNOWN) {
+    }
+    if (sync.list.doubtful_count > 0) {
+        list_review_report(&sync.list, /*is_applied=*/status == CTL_OK);
+        status = status == CTL_OK ? CTL_REJECTED : status;
+    }
+    if (status == CTL_UNKNOWN) {
         interrupt_print_advice();
     }
+    list_review_close(&sync.list);
     json_decref(response);
     return status;
 }

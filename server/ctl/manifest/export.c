@@ -4,9 +4,9 @@
 
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
-#include "rpc/base/utf8.h"
 #include "server/ctl/cli/duration.h"
 #include "server/ctl/cli/terminal.h"
+#include "server/ctl/commands/typed_label.h"
 #include "server/ctl/manifest/manifest.h"
 
 /* Whether another YAML parser, such as Helm's, might take it for something else than a string. */
@@ -35,8 +35,8 @@ static int add_scalar(yaml_document_t *yaml, const char *text, yaml_scalar_style
 
 static int add_string(yaml_document_t *yaml, const char *text)
 {
-    /* YAML has escapes only within double quotes. */
-    bool is_quoted = needs_quotes(text) || !utf8_is_printable(span_from_cstr(text));
+    /* YAML has escapes only within double quotes, and an unusual label needs them too. */
+    bool is_quoted = needs_quotes(text) || typed_label_has_stray_character(span_from_cstr(text));
     return add_scalar(yaml, text,
                       is_quoted ? YAML_DOUBLE_QUOTED_SCALAR_STYLE : YAML_ANY_SCALAR_STYLE);
 }

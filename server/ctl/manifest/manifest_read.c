@@ -8,6 +8,7 @@
 #include "server/core/state/topic/topic.h"
 #include "server/ctl/commands/group_set.h"
 #include "server/ctl/commands/named_shards.h"
+#include "server/ctl/commands/typed_label.h"
 #include "server/ctl/manifest/document.h"
 #include "server/ctl/manifest/manifest.h"
 
@@ -65,6 +66,12 @@ static json_t *read_labels(struct document *doc, const yaml_node_t *node)
         const char *label = document_text(doc, item);
         if (!label_is_legal(span_from_cstr(label))) {
             document_fail(doc, item, "a label must be " LABEL_FORM);
+        } else if (item->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
+                   typed_label_has_stray_character(span_from_cstr(label))) {
+            document_fail(doc, item,
+                          "the label '%s' has a no-break space, a typographic mark or an "
+                          "unprintable character; if that is meant, quote it",
+                          label);
         }
         json_array_append_new(labels, json_string(label));
     }

@@ -90,10 +90,10 @@ class EndlessInput(Case):
 
     @pytest.mark.skipif(not memory.IS_SANITIZED, reason="only the sanitizer limits one allocation")
     def test_a_part_of_a_list_is_not_sent(self):
-        """The text fits into 1 MiB, but an array with a pointer to each label does not."""
+        """The text fits into 1 MiB, but an array with an entry for each line does not."""
         self.run_capped(["shard", "create", "named", "first", "last"], status=OK)
         names = self.cluster.directory / "names"
-        names.write_text("a requires=" + "b," * 140_000 + "\nfirst\nlast\n")
+        names.write_text("a\n" * 140_000 + "first\nlast\n")
         options = "ASAN_OPTIONS=max_allocation_size_mb=1:allocator_may_return_null=1"
         done = subprocess.run(
             ["env", options, *self.command("shard", "sync", "named", "cat", names)],

@@ -47,6 +47,63 @@ class Changes(Case):
         for wrong in ["a b"], [""], ["gpu,"], ["x" * 128], ["gpu", "--require-nothing"]:
             self.ctl("shard", "create", "t", "a", "--require", *wrong, status=2)
 
+    def test_create_removes_a_label_only_with_replace(self):
+        def create(*words, status=0):
+            return self.ctl("shard", "create", "t", *words, status=status)
+
+        create("acme", "idle", "--require", "region=eu")
+        self.send("POST", "/v1/topics/t/shards", {"unlist": ["idle"]})
+        many = [f"s{i}" for i in range(40)]
+        for words in ["acme"], ["new", "acme", "--execute"], ["idle"], [*many, "acme"]:
+            done = create(*words, "--require", "gpu", status=1)
+            self.assertRegex(done.stderr, "would lose the requirement region=eu\n.*--replace")
+        self.assertEqual(self.required(), {"acme": ["region=eu"], "idle": ["region=eu"]})
+
+        create("acme", "--require", "gpu,region=eu")
+        self.assertEqual(self.required()["acme"], ["gpu", "region=eu"])
+        create("acme", "--require", "gpu", "--replace")
+        self.assertEqual(self.required()["acme"], ["gpu"])
+        create("acme", "--replace", status=2)
+
+    def test_a_child_loses_an_inherited_label_only_with_replace(self):
+        self.ctl("shard", "create", "t", "p", "--parents", "", "--require", "region=eu")
+        child = "shard", "create", "t", "c", "--parents", "p", "--require", "gpu"
+        self.assertIn("t/c would lose the requirement region=eu", self.ctl(*child, status=1).stderr)
+        self.ctl(*child, "--replace")
+        self.ctl(*child)
+        self.assertEqual(self.required(), {"p": ["region=eu"], "c": ["gpu"]})
+
+    def test_create_misreads_no_label(self):
+        for wrong in (
+            "{gpu,eu}",
+            '["gpu"]',
+            "gpu;eu",
+            "gpu\xa0eu",
+            "requires=gpu",
+            "region=",
+            "None",
+        ):
+            done = self.ctl("shard", "create", "t", "a", "--require", wrong, status=2)
+            self.assertIn("invalid label", done.stderr)
+        done = self.ctl("shard", "create", "t", "a", "--require", "gpu", "eu", status=2)
+        self.assertIn("'eu' may be a label or a shard", done.stderr)
+        self.ctl("shard", "create", "t", "a", "requires=gpu", status=2)
+
+        self.ctl("shard", "create", "t", "--require", "gpu", "a", "b")
+        self.ctl("shard", "create", "--require", "c#,zone=zürich", "t", "--", "c")
+        self.assertEqual(self.required(), {"a": ["gpu"], "b": ["gpu"], "c": ["c#", "zone=zürich"]})
+
+    def test_a_manifest_needs_quotes_around_an_unusual_label(self):
+        def apply(label, status=0):
+            text = f"topics: {{t: {{shards: [a], requires: {{a: [{label}]}}}}}}"
+            return self.ctl("apply", "-f", self.write(text), status=status)
+
+        for label in "gpu\xa0", "“gpu”":
+            self.assertIn("if that is meant, quote it", apply(label, status=2).stderr)
+        apply('"gpu\xa0", "size(large)"')
+        export = self.write(self.ctl("export").stdout)
+        self.assertEqual(self.ctl("apply", "-f", export).stdout, "no changes\n")
+
     def test_a_list_carries_requirements(self):
         def sync(text, verb="sync", topic="t", status=0):
             return self.ctl("shard", verb, topic, "cat", self.write(text), status=status)
@@ -59,17 +116,6 @@ class Changes(Case):
 
         sync("p requires=gpu\nq p\nr p requires=ssd\n", "sync-stream", "s")
         self.assertEqual(self.required("s"), {"p": ["gpu"], "q": ["gpu"], "r": ["ssd"]})
-
-    def test_a_misspelt_keyword_changes_nothing(self):
-        self.ctl("shard", "create", "t", "a", "b")
-        for typo in "require=gpu", "requires:gpu", "--require gpu", "region=eu", "REQUIRES: gpu":
-            done = self.ctl("shard", "sync", "t", "cat", self.write(f"b\na {typo}\n"), status=2)
-            self.assertIn("item 2 of the list", done.stderr)
-        self.ctl("shard", "create", "t", "a", "requires=gpu", status=2)
-        listed = self.get("/v1/topics/t/shards")["shards"]
-        self.assertEqual(
-            [(one["name"], one["state"]) for one in listed], [("a", "active"), ("b", "active")]
-        )
 
     def test_a_list_without_requirements_skips_an_invalid_name(self):
         lines = self.write("a\nAcme Inc: EU\nacme https://example.com?x=1\nAcme requirements\n")
@@ -135,8 +181,8 @@ class Changes(Case):
 
     def test_the_limits_of_labels(self):
         def require(topic, labels, status=0):
-            labels = ",".join(labels)
-            return self.ctl("shard", "create", topic, "a", "--require", labels, status=status)
+            options = "--require", ",".join(labels), "--replace"
+            return self.ctl("shard", "create", topic, "a", *options, status=status)
 
         longest = [letter * 127 for letter in "abcdefg"] + ["h" * 126]
         require("long", [*longest, "i"])
@@ -221,7 +267,7 @@ class Guard(Case):
         self.assertIn("group kafka: 1 running shard", done.stderr)
 
     def test_the_workers_port_cannot_check(self):
-        command = ["shard", "sync", "t", "cat", self.write("a requires=gpu\n")]
+        command = ["shard", "create", "t", "a", "--require", "gpu"]
         done = rosterctl("-b", f"127.0.0.1:{self.port}", *command)
         self.assertEqual((done.returncode, self.required()), (2, {}), done)
         self.assertIn("--execute", done.stderr)
