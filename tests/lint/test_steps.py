@@ -1,4 +1,4 @@
-"""Each test is run by ctest, or by a step of .ci/run or .ci/full, and the workflows can run these."""
+"""Each test is run by ctest, .ci/run or .ci/full, and their workflows have the needed tools."""
 
 import json
 import os
