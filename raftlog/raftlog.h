@@ -254,8 +254,8 @@ enum raftlog_error raftlog_propose(struct raftlog *log, uint64_t number, struct 
  * larger than the queue could never succeed. */
 enum raftlog_error raftlog_propose_more(struct raftlog *log, uint64_t number, struct span data);
 
-/* Queues a read barrier that needs no entry: R37 (confirmed reads). In the order of the proposals,
- * it is either confirmed() or applied as an empty proposal. Both prove the same. */
+/* Queues a read barrier that may get no entry: R37 (confirmed reads). In the order of the
+ * proposals, it is either confirmed() or applied as an empty proposal. Both prove the same. */
 enum raftlog_error raftlog_propose_read(struct raftlog *log, uint64_t number);
 
 enum { RAFTLOG_LINGER_BYTES = 32 << 10 };

@@ -248,14 +248,23 @@ static void broadcast_commit(struct raftlog *log)
 
 /* ---- Reads ---- */
 
-/* A read must see the entry in flight, so a round begins only after that is applied. An overdue
- * round yields to an entry, unless the disk has no room for one. */
+/* Only a write shows that a disk has failed, or now belongs to this node's replacement. The loop's
+ * clock would miss a pause of the process in this iteration. */
+static bool is_disk_test_due(const struct submission *submission)
+{
+    return uv_hrtime() > submission->submitted_ns + SUBMISSION_DISK_TEST_NS;
+}
+
 static bool wants_round(const struct raftlog *log)
 {
     const struct submission *submission = &log->submission;
     bool has_only_reads = submission->queue.count > 0 && submission->needing_entry == 0;
-    bool prefers_entry = raftlog_confirmation_is_overdue(log) && has_disk_space(log, SPAN_EMPTY);
-    return has_only_reads && !submission->is_in_flight && !prefers_entry;
+    /* A read must see the entry in flight, so a round begins only after that is applied. */
+    if (!has_only_reads || submission->is_in_flight) {
+        return false;
+    }
+    bool prefers_entry = raftlog_confirmation_is_overdue(log) || is_disk_test_due(submission);
+    return !prefers_entry || !has_disk_space(log, SPAN_EMPTY);
 }
 
 static void advance_round(struct raftlog *log)

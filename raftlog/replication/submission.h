@@ -21,6 +21,10 @@
 
 struct raftlog;
 
+/* A read gets an entry if the last one was submitted longer ago. It is the time by which the
+ * default lease is shorter than its session: R37 (confirmed reads). */
+constexpr uint64_t SUBMISSION_DISK_TEST_NS = 1'000'000'000;
+
 struct submission {
     struct proposal_queue queue;
     size_t needing_entry; /* the length of the queue up to its last proposal that is no read */

@@ -333,6 +333,9 @@ RULES = {
     2354: part("R35", "start offsets hide the loss", "scenario.cutover.lost_offsets"),
     2355: part("R35", "imported offsets stay provisional", "scenario.worker.lost_offsets"),
     2371: part("R37", "a node that has lost its disk confirms a read", "raftlog.unit"),
+    2372: part("R37", "an old response passes for a later one", "raftlog.peer_control"),
+    2373: part("R37", "a learner confirms a read", "raftlog.unit"),
+    2374: part("R37", "reads never test the disks", "raftlog.unit"),
 }
 
 # One of each layer.
@@ -351,6 +354,7 @@ PROGRAMS = {
     "core.random.sliced": "sim_sliced",
     "local.unit": "test_local",
     "raftlog.unit": "test_raftlog",
+    "raftlog.peer_control": "test_peer_control",
     "raftlog.sim": "raftlog_sim",
     "raftlog.fault": "raftlog_sim",
     "raftlog.nodes": "raftlog_node",

@@ -1,4 +1,4 @@
-"""R37 (confirmed reads): reads, and renewals that store nothing, add no entry to the log."""
+"""R37 (confirmed reads): reads, and renewals that store nothing, add one entry a second at most."""
 
 from tests.harness import groups, http_api, worker_api
 from tests.harness.metrics import Metrics
@@ -6,9 +6,10 @@ from tests.harness.metrics import Metrics
 
 class Reads(worker_api.Case):
     def entries_for(self, action):
-        """A stall of the machine may cost an entry, so this is the least of a few attempts."""
+        """A read gets an entry once a second, or after a stall of the machine. So this is the
+        least of a few attempts."""
         counts = []
-        for _ in range(3):
+        for _ in range(10):
             before = Metrics(self.cluster, self.leader)("roster_log_batches_total")
             action()
             counts.append(Metrics(self.cluster, self.leader)("roster_log_batches_total") - before)

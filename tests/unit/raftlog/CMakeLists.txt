@@ -52,3 +52,9 @@ add_test(NAME raftlog.apply_budget COMMAND test_apply_budget)
 add_executable(test_election test_election.c)
 target_link_libraries(test_election PRIVATE raftlog raft_library PkgConfig::CRITERION)
 add_test(NAME raftlog.election COMMAND test_election)
+
+add_executable(test_peer_control test_peer_control.c)
+target_link_libraries(test_peer_control PRIVATE raftlog raft_library PkgConfig::CRITERION)
+target_link_options(test_peer_control PRIVATE
+    LINKER:--wrap=dial_start,--wrap=peer_link_start,--wrap=peer_link_send)
+add_test(NAME raftlog.peer_control COMMAND test_peer_control)

@@ -10,6 +10,7 @@ static struct peer others[OTHERS_MAX];
 static uint64_t confirmed[8];
 static size_t confirmed_count;
 static uint64_t last_number;
+static uint64_t entry_age_ns; /* of the last entry, as the next iterations see it */
 
 static void on_confirmed(void *ctx, uint64_t number)
 {
@@ -48,6 +49,8 @@ TestSuite(confirmation, .init = set_up, .fini = tear_down);
 static void run(void)
 {
     for (int i = 0; i < 2; i++) {
+        /* A recent entry lies in the future, so that no stall makes it old. */
+        log_.submission.submitted_ns = entry_age_ns == 0 ? INT64_MAX : uv_hrtime() - entry_age_ns;
         raftlog_submission_confirm(&log_);
         raftlog_submission_check(&log_);
     }
@@ -154,6 +157,32 @@ Test(confirmation, a_later_epoch_counts_only_the_disks_that_it_lists)
     cr_assert_eq(confirmed_count, 1);
 }
 
+/* A learner has no vote, so it may still follow a leader that the voters have replaced. */
+Test(confirmation, a_learner_does_not_count)
+{
+    log_.learners = (struct peers){.items = &others[2], .count = 2};
+    read_now();
+    answer(2, ask());
+    answer(3, ask());
+    cr_assert_eq(confirmed_count, 0);
+    answer(0, ask());
+    cr_assert_eq(confirmed_count, 1);
+}
+
+Test(confirmation, a_read_tests_the_disks_if_the_last_entry_is_old)
+{
+    entry_age_ns = SUBMISSION_DISK_TEST_NS + 1;
+    read_now();
+    answer(0, ask());
+    cr_assert(confirmed_count == 0 && leader_seen.submitted == 1);
+
+    entry_age_ns = 0;
+    leader_apply(0);
+    read_now();
+    answer(0, ask());
+    cr_assert(confirmed_count == 1 && leader_seen.submitted == 1);
+}
+
 Test(confirmation, a_read_follows_the_entry_in_flight)
 {
     write_now();
@@ -197,6 +226,7 @@ Test(confirmation, a_full_disk_still_confirms)
 {
     log_.is_disk_low = true;
     log_.options.free_bytes_min = 1000;
+    entry_age_ns = SUBMISSION_DISK_TEST_NS + 1;
     read_now();
     let_round_expire();
     answer(0, ask());

@@ -1,5 +1,5 @@
-/* R37 (confirmed reads): reads write nothing, and a deposed leader serves none. Random faults
- * rarely leave a deposed leader in office, so these cases do it on purpose. */
+/* R37 (confirmed reads): reads write one entry a second at most, and a deposed leader serves none.
+ * Random faults rarely leave a deposed leader in office, so these cases do it on purpose. */
 #include "server/server.h"
 #include "tests/simulation/cluster/world/committer.h"
 #include "tests/simulation/cluster/world/disk.h"
@@ -9,6 +9,7 @@
 
 constexpr int READS = 20;
 
+/* Call it right after a commit. */
 static void expect_reads_without_entries(int leader)
 {
     uint64_t batches = committer_stats_of(leader).batches_submitted;
@@ -41,6 +42,23 @@ static void a_stalled_leader_reads_and_gives_way_at_its_first_write(void)
         world_fail("node %d still leads", leader);
     }
     disk_set_speed(leader, &disk_speed_default);
+}
+
+static void reads_test_the_disks_once_a_second(void)
+{
+    constexpr int64_t SECONDS = 5;
+    int leader = committer_node();
+    uint64_t batches = committer_stats_of(leader).batches_submitted;
+    int64_t end_us = world_now_us() + SECONDS * WORLD_SECOND;
+    while (world_now_us() < end_us) {
+        if (!committer_fetch(leader)) {
+            world_fail("node %d has rejected a read", leader);
+        }
+        world_run_until(world_now_us() + 20 * WORLD_MS);
+    }
+    int64_t written = (int64_t)(committer_stats_of(leader).batches_submitted - batches);
+    committer_expect_at_most("entries for reads", written, SECONDS + 1);
+    committer_expect_at_most("seconds without an entry", SECONDS - written, 1);
 }
 
 static int await_successor(int old)
@@ -109,6 +127,7 @@ static void run(const struct workload_config *setting)
     static void (*const cases[])(void) = {
         a_minority_may_be_down,
         a_stalled_leader_reads_and_gives_way_at_its_first_write,
+        reads_test_the_disks_once_a_second,
         a_deposed_leader_gets_no_answers,
         a_deposed_leader_gets_answers_of_a_later_term,
     };
