@@ -58,6 +58,20 @@ static void report_erased_cursor(struct coordinator *c, const struct overwrite *
     }
 }
 
+/* Unless the policy allows all rewinds, an auto-commit that repeats its start is never stored. */
+static const char *rewind_advice(const struct coordinator *c)
+{
+    if (c->limits.rewind_policy == REWIND_ALLOW) {
+        return "if this is unintended, the client may auto-commit, or have retried an "
+               "asynchronous commit after a later one; set its enable.auto.commit=false and "
+               "commit synchronously, or set the nodes' offsets.rewind.policy=reject";
+    }
+    return "if this is unintended, the client may have retried an asynchronous commit after a "
+           "later "
+           "one, as librdkafka does after a failover; commit synchronously, or set the nodes' "
+           "offsets.rewind.policy=reject";
+}
+
 void rewind_report(struct coordinator *c, const struct overwrite *overwrite)
 {
     if (c->role == ROLE_FOLLOWING) {
@@ -76,9 +90,7 @@ void rewind_report(struct coordinator *c, const struct overwrite *overwrite)
     if (overwrite->member == 0) {
         log_reset(c, overwrite);
     } else {
-        log_member_rewind(c, overwrite, "offset_rewound",
-                          "if this is unintended, set the client's enable.auto.commit=false, or "
-                          "the nodes' offsets.rewind.policy=reject");
+        log_member_rewind(c, overwrite, "offset_rewound", rewind_advice(c));
     }
 }
 
