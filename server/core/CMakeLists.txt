@@ -79,6 +79,7 @@ add_library(core STATIC
     group/consumer/placement/placement_assign.c
     group/consumer/placement/placement_avoid.c
     group/consumer/placement/placement_kinds.c
+    group/consumer/placement/placement_levels.c
     group/consumer/placement/placement_limit.c
     group/consumer/placement/placement_pause.c
     group/consumer/placement/placement_roles.c

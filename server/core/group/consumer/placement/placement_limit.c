@@ -2,8 +2,9 @@
  * each member. Pinned shards do not count towards the limit. */
 #include <stdlib.h>
 
+#include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
-#include "server/core/group/consumer/placement/placement_steps.h"
+#include "server/core/group/consumer/placement/placement_levels.h"
 
 struct allocation {
     const struct placement_run *run;
@@ -35,9 +36,10 @@ static bool give(const struct allocation *allocation, struct placed_shard *shard
     return true;
 }
 
-/* Plans the shard for the first present member that may own it and has room. Room never grows, so
+/* The first present member that may own the shard and has room, or NO_MEMBER. Room never grows, so
  * the search continues where the last one for this kind has ended. */
-static bool give_to_any(const struct allocation *allocation, struct placed_shard *shard)
+static int32_t first_with_room(const struct allocation *allocation,
+                               const struct placed_shard *shard)
 {
     const struct placement_run *run = allocation->run;
     int32_t *cursor = &allocation->cursor[shard->kind];
@@ -45,11 +47,17 @@ static bool give_to_any(const struct allocation *allocation, struct placed_shard
         int32_t member = *cursor;
         bool is_available = allocation->room[member] > 0 && !run->members[member].is_away;
         if (is_available && placement_may_own(run, member, shard)) {
-            return give(allocation, shard, member);
+            return member;
         }
         (*cursor)++;
     }
-    return false;
+    return NO_MEMBER;
+}
+
+/* Fills one member after the other, so that few of those that drain are needed. */
+static bool give_to_any(const struct allocation *allocation, struct placed_shard *shard)
+{
+    return give(allocation, shard, first_with_room(allocation, shard));
 }
 
 static bool is_unowned(const struct placed_shard *shard)
@@ -189,9 +197,24 @@ static void give_to_preferred(const struct allocation *allocation,
 struct displacement {
     const struct allocation *allocation;
     struct claims claims;
+    struct placement_levels *levels;
     int32_t *next;     /* per kind: the first claim that is worth displacing */
     bool *is_in_chain; /* per kind */
 };
+
+static bool give_to_least_loaded(const struct displacement *search, struct placed_shard *shard)
+{
+    const struct allocation *allocation = search->allocation;
+    /* Most shards that a chain meets can go nowhere, which this finds out in O(1). */
+    if (first_with_room(allocation, shard) == NO_MEMBER) {
+        return false;
+    }
+    int32_t member = placement_levels_lowest(search->levels, shard->kind);
+    bool is_given = give(allocation, shard, member);
+    ensure(is_given);
+    placement_levels_add(search->levels, member, placement_weight_of(allocation->run, shard));
+    return true;
+}
 
 /* Plans the shard for a member with room. If it has requirements, it may also take the place of a
  * shard that can go elsewhere. The depth is at most LIMIT_REQUIREMENT_SETS. */
@@ -199,7 +222,7 @@ struct displacement {
 static bool give_or_displace(const struct displacement *search, struct placed_shard *shard)
 {
     const struct placement_run *run = search->allocation->run;
-    if (give_to_any(search->allocation, shard)) {
+    if (give_to_least_loaded(search, shard)) {
         return true;
     }
     if (!placement_has_requirements(shard) || search->is_in_chain[shard->kind]) {
@@ -216,6 +239,8 @@ static bool give_or_displace(const struct displacement *search, struct placed_sh
         }
         if (placement_may_own(run, member, shard) && give_or_displace(search, other)) {
             shard->planned = member;
+            int64_t gain = placement_weight_of(run, shard) - placement_weight_of(run, other);
+            placement_levels_add(search->levels, member, gain);
             break;
         }
     }
@@ -223,21 +248,27 @@ static bool give_or_displace(const struct displacement *search, struct placed_sh
     return *next < search->claims.count;
 }
 
-/* Gives the shards of this or an earlier priority that did not fit to any member. Returns how many
- * of them remain unowned. */
+/* Gives the shards of this or an earlier priority that did not fit to other members. Returns how
+ * many of them remain unowned. */
 static int32_t give_overflow(const struct allocation *allocation,
                              struct claims claims,
                              enum priority priority)
 {
     const struct placement_run *run = allocation->run;
     struct displacement search = {
-        allocation, claims, placement_ints(run, run->kinds_count, 0),
-        arena_alloc(run->scratch, (size_t)run->kinds_count * sizeof(bool))};
+        .allocation = allocation,
+        .claims = claims,
+        .next = placement_ints(run, run->kinds_count, 0),
+        .is_in_chain = arena_alloc(run->scratch, (size_t)run->kinds_count * sizeof(bool)),
+    };
     int32_t unowned = 0;
     for (int32_t i = 0; i < claims.count; i++) {
         struct claim claim = claims.at[i];
         if (!is_unowned(claim.shard) || claim.priority > priority) {
             continue;
+        }
+        if (search.levels == nullptr) { /* most jobs have no overflow */
+            search.levels = placement_levels_new(run, allocation->room);
         }
         if (!give_or_displace(&search, claim.shard)) {
             unowned++;

@@ -46,12 +46,6 @@ static int32_t *slots_of(const struct chooser *chooser, const struct placed_shar
     return &chooser->slots[(shard - chooser->run->shards) * chooser->wanted];
 }
 
-static int64_t weight_of(const struct placement_run *run, const struct placed_shard *shard)
-{
-    const int32_t *weights = run->job->input.topics[shard->topic].weights;
-    return weights == nullptr ? 1 : weights[shard->partition];
-}
-
 static bool shares_rack(const struct placement_run *run,
                         int32_t member,
                         const struct placed_shard *shard)
@@ -97,7 +91,7 @@ static void keep(const struct chooser *chooser, const struct placed_shard *shard
         if (slots[i] == NO_MEMBER) {
             slots[i] = member;
             chooser->room[member]--;
-            chooser->total[member] += weight_of(run, shard);
+            chooser->total[member] += placement_weight_of(run, shard);
             return;
         }
     }
@@ -209,7 +203,7 @@ static void compare(const struct chooser *chooser,
     if (member == shard->planned) {
         return;
     }
-    struct rating rating = rate(chooser, shard, member, weight_of(chooser->run, shard));
+    struct rating rating = rate(chooser, shard, member, placement_weight_of(chooser->run, shard));
     struct sums *sums = &choice->sums[rating.shares_rack];
     sums->capacity += chooser->run->members[member].capacity;
     sums->of_owner += chooser->of_owner[member];
@@ -266,7 +260,7 @@ static void count(struct chooser *chooser,
                   int32_t member,
                   int32_t sign)
 {
-    int64_t weight = sign * weight_of(chooser->run, shard);
+    int64_t weight = sign * placement_weight_of(chooser->run, shard);
     chooser->room[member] -= sign;
     chooser->total[member] += weight;
     chooser->of_owner[member] += weight;
@@ -297,7 +291,7 @@ static void improve(struct chooser *chooser, const struct placed_shard *shard, i
 
     bool is_wrong_rack = here.shares_rack != choice.rating.shares_rack;
     /* Without this shard, since one more or less is no reason. */
-    struct rating without = rate(chooser, shard, *slot, -weight_of(chooser->run, shard));
+    struct rating without = rate(chooser, shard, *slot, -placement_weight_of(chooser->run, shard));
     if (!is_wrong_rack && is_far_above(without, &choice)) {
         chooser->is_uneven = true;
     }
@@ -311,7 +305,7 @@ static void improve(struct chooser *chooser, const struct placed_shard *shard, i
 static void begin_turn(struct chooser *chooser, const struct placed_shard *shard, int32_t *slot)
 {
     if (*slot != NO_MEMBER) {
-        chooser->of_owner[*slot] += weight_of(chooser->run, shard);
+        chooser->of_owner[*slot] += placement_weight_of(chooser->run, shard);
     }
 }
 

@@ -249,6 +249,16 @@ static inline bool placement_has_requirements(const struct placed_shard *shard)
     return shard->kind != shard->topic;
 }
 
+/* As the assignor counts it. A dry run has weights for any assignor, but only to show them. */
+static inline int64_t placement_weight_of(const struct placement_run *run,
+                                          const struct placed_shard *shard)
+{
+    if (run->job->assignor != ASSIGNOR_WEIGHTED) {
+        return 1;
+    }
+    return run->job->input.topics[shard->topic].weights[shard->partition];
+}
+
 /* Whether the shard's owner is for placement to choose. After step 5. */
 static inline bool placement_is_assignable(const struct placed_shard *shard)
 {
