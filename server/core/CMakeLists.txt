@@ -60,6 +60,8 @@ add_library(core STATIC
     group/classic/sync_group.c
     group/consumer/batch.c
     group/consumer/consumer_runtime.c
+    group/consumer/failures/ejection.c
+    group/consumer/failures/failure_destinations.c
     group/consumer/failures/failure_move.c
     group/consumer/failures/failures.c
     group/consumer/failures/strikes.c
@@ -111,6 +113,7 @@ add_library(core STATIC
     group/consumer/target/job_compare.c
     group/consumer/target/job_loads.c
     group/consumer/target/job_requirements.c
+    group/consumer/target/load_estimate.c
     group/consumer/target/loads.c
     group/consumer/target/target.c
     group/consumer/wait.c

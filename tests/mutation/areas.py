@@ -89,6 +89,8 @@ AREAS = {
     ),
     "backoff": Area(
         [
+            "server/core/group/consumer/failures/ejection.c",
+            "server/core/group/consumer/failures/failure_destinations.c",
             "server/core/group/consumer/failures/failure_move.c",
             "server/core/group/consumer/failures/failures.c",
             "server/core/group/consumer/placement/placement_avoid.c",

@@ -53,8 +53,8 @@ core_test(consumer group/consumer test_job.c test_reconcile.c)
 core_test(worker group/worker fixture.c test_balance.c test_failures.c test_names.c test_stalls.c
     test_crashes.c test_placement.c test_suspects.c test_sync.c)
 target_link_libraries(test_worker PRIVATE core_harness)
-core_test(stateful group/worker fixture.c service.c test_capacities.c test_move_log.c
-    test_requirements.c test_standbys.c)
+core_test(stateful group/worker fixture.c service.c test_capacities.c test_failure_moves.c
+    test_move_log.c test_requirements.c test_standbys.c)
 target_link_libraries(test_stateful PRIVATE core_harness)
 core_test(rollover group/worker fixture.c test_rollover.c)
 target_link_libraries(test_rollover PRIVATE core_harness)

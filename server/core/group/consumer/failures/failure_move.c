@@ -3,28 +3,18 @@
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/failures/failure_destinations.h"
 #include "server/core/group/consumer/target/target.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/request/state_quota.h"
 #include "server/core/state/group/group_policy.h"
-#include "server/core/state/group/group_requirements.h"
 #include "server/core/state/topic/shard_names.h"
 
-/* A move takes at most 1/n of a worker's shards if n others can take them, up to this n. */
-enum { SPREAD = 4 };
+/* A move compares at most so many pairs of a shard and a member. Other shards wait for the next. */
+constexpr int32_t PAIRS_MAX = 50'000;
 
-struct move {
-    struct shard_failure *first; /* the shard that has waited longest */
-    const struct topic *topic;
-    const struct member *from, *to;
-    int64_t shards_max;
-};
-
-static int64_t target_size(const struct member *member)
-{
-    return member->consumer->target == NULL ? 0 : member->consumer->target->partitions;
-}
+/* ---- The shards ---- */
 
 /* The shard's owner if the shard should move and is not moving already; otherwise NULL. */
 static const struct member *source_of(const struct coordinator *c,
@@ -45,166 +35,81 @@ static const struct member *source_of(const struct coordinator *c,
     return owner;
 }
 
-/* 0 if the shard has not failed on the member; otherwise higher for a more recent failure. */
-static int32_t recency(const struct shard_failure *shard, const struct member *member)
+/* Of the shards that should move; NULL if there is none. */
+static struct shard_failure *longest_waiting(const struct coordinator *c,
+                                             const struct group_runtime *runtime)
 {
-    int32_t at = 0;
-    while (at < FAILURES_FORMER_OWNERS && shard->former_owners[at] != member->id) {
-        at++;
-    }
-    return FAILURES_FORMER_OWNERS - at;
-}
-
-static bool is_better(const struct shard_failure *shard,
-                      const struct member *a,
-                      const struct member *b)
-{
-    if (recency(shard, a) != recency(shard, b)) {
-        return recency(shard, a) < recency(shard, b);
-    }
-    /* The fewer shards for its capacity, the better. */
-    return target_size(a) * job_capacity(b) < target_size(b) * job_capacity(a);
-}
-
-/* How many shards a move may add to the member's target. */
-static int64_t room_of(const struct coordinator *c,
-                       const struct group *group,
-                       const struct member *member)
-{
-    int64_t size_max = min(c->limits.member_partitions_max, LIMIT_HEARTBEAT_SHARDS);
-    int64_t room = placement_room(state_group_by_id(c->state, group->id), member);
-    return min(size_max - target_size(member), room);
-}
-
-static bool can_take(const struct coordinator *c,
-                     const struct group *group,
-                     const struct move *move,
-                     const struct member *member)
-{
-    bool is_present_worker = consumer_is_worker(member) && !member->consumer->is_away;
-    if (member == move->from || !is_present_worker) {
-        return false;
-    }
-    if (room_of(c, group, member) <= 0 || !consumer_subscribes_by_name(member, move->topic->name)) {
-        return false;
-    }
-    uint64_t lacking = group_requirements_lacking(group, member, move->topic);
-    return group_requirements_allow(move->topic, move->first->report.partition, lacking);
-}
-
-/* The search starts at another member in each epoch, so that ties do not exclude any. */
-static void choose_destination(const struct coordinator *c,
-                               const struct group *group,
-                               struct move *move)
-{
-    int32_t candidates = 0;
-    for (int64_t i = 0; i < group->members_count; i++) {
-        const struct member *member =
-            group->members[(i + group->generation) % group->members_count];
-        if (!can_take(c, group, move, member)) {
-            continue;
-        }
-        candidates++;
-        if (move->to == NULL || is_better(move->first, member, move->to)) {
-            move->to = member;
-        }
-    }
-
-    if (move->to != NULL) {
-        int64_t parts = min(candidates, SPREAD);
-        int64_t share = (target_size(move->from) + parts - 1) / parts;
-        move->shards_max = min(share, room_of(c, group, move->to));
-    }
-}
-
-/* The result has no destination if nothing can move. */
-static struct move choose(const struct coordinator *c, struct group_runtime *runtime)
-{
-    const struct group *group = runtime->slot->committed;
     const struct sorted_array *shards = &runtime->consumer->failures.shards;
-    struct move move = {0};
+    struct shard_failure *first = NULL;
     uint64_t at = 0;
     for (struct shard_failure *shard; (shard = sorted_array_next(shards, &at)) != NULL;) {
-        const struct member *from = source_of(c, runtime->slot, shard);
-        bool has_waited_longer = move.first == NULL || shard->waiting_ms < move.first->waiting_ms;
-        if (from != NULL && has_waited_longer) {
-            move.first = shard;
-            move.from = from;
+        bool has_waited_longer = first == NULL || shard->waiting_ms < first->waiting_ms;
+        if (has_waited_longer && source_of(c, runtime->slot, shard) != NULL) {
+            first = shard;
         }
     }
+    return first;
+}
 
-    if (move.first != NULL) {
-        move.first->waiting_ms = c->now_ms; /* if it cannot move, others are tried next */
-        move.topic = state_topic_by_id(c->state, move.first->report.topic);
+static void add_shard(const struct coordinator *c,
+                      struct failure_move *move,
+                      struct shard_failure *shard)
+{
+    shard->waiting_ms = c->now_ms; /* if it cannot move, others are tried next */
+    move->shards[move->shards_count++] = (struct moving_shard){.failure = shard};
+}
+
+/* The shard that has waited longest, and the others of its topic that should leave its owner. The
+ * result has no destination if none of them can move. */
+static struct failure_move choose(struct coordinator *c, const struct group_runtime *runtime)
+{
+    struct shard_failure *first = longest_waiting(c, runtime);
+    if (first == NULL) {
+        return (struct failure_move){};
     }
-    if (move.topic != NULL) {
-        choose_destination(c, group, &move);
+    const struct sorted_array *shards = &runtime->consumer->failures.shards;
+    struct failure_move move = {
+        .topic = state_topic_by_id(c->state, first->report.topic),
+        .from = source_of(c, runtime->slot, first),
+        .shards = arena_alloc_raw(&c->effects.arena, shards->count * sizeof *move.shards),
+    };
+    add_shard(c, &move, first);
+    if (move.topic == NULL) {
+        return move;
     }
+
+    int32_t count_max = PAIRS_MAX / runtime->slot->committed->members_count;
+    uint64_t at = 0;
+    for (struct shard_failure *shard; (shard = sorted_array_next(shards, &at)) != NULL;) {
+        bool fits = move.shards_count < count_max && shard->report.topic == move.topic->id;
+        if (fits && shard != first && source_of(c, runtime->slot, shard) == move.from) {
+            add_shard(c, &move, shard);
+        }
+    }
+    failure_destinations_choose(c, runtime, &move);
     return move;
 }
 
-/* Remembers on which member the shard has failed, and delays its next move. */
-static struct range take(struct coordinator *c,
-                         struct group_runtime *runtime,
-                         const struct move *move,
-                         struct shard_failure *shard)
-{
-    failures_add_move(runtime->slot->committed, shard, move->from, c->now_ms);
-    shard->waiting_ms = c->now_ms;
-    strikes_add_move(c, runtime, move->topic, shard->report.partition);
-    return (struct range){shard->report.topic, shard->report.partition, 1};
-}
-
-/* Returns the first shard and the others that can move with it, and starts their back-offs. */
+/* Returns the shards that go to this member. Remembers on which one they have failed, and delays
+ * their next move. */
 static struct range_set take_shards(struct coordinator *c,
                                     struct group_runtime *runtime,
-                                    const struct move *move)
+                                    const struct failure_move *move,
+                                    const struct member *to)
 {
-    const struct sorted_array *shards = &runtime->consumer->failures.shards;
-    struct range *ranges = arena_alloc_raw(&c->effects.arena, shards->count * sizeof *ranges);
-    int32_t recency_max = recency(move->first, move->to);
-    uint64_t lacking = group_requirements_lacking(runtime->slot->committed, move->to, move->topic);
+    struct arena *arena = &c->effects.arena;
+    struct range *ranges = arena_alloc_raw(arena, (size_t)move->shards_count * sizeof *ranges);
     int32_t count = 0;
-    uint64_t at = 0;
-    ranges[count++] = take(c, runtime, move, move->first);
-    while (count < move->shards_max) {
-        struct shard_failure *shard = sorted_array_next(shards, &at);
-        if (shard == NULL) {
-            break;
-        }
-        if (shard == move->first || shard->report.topic != move->topic->id) {
+    for (int32_t i = 0; i < move->shards_count; i++) {
+        if (move->shards[i].to != to) {
             continue;
         }
-        /* The destination was chosen for the first shard. This one may just have failed there. */
-        bool suits_destination =
-            recency(shard, move->to) <= recency_max &&
-            group_requirements_allow(move->topic, shard->report.partition, lacking);
-        if (suits_destination && source_of(c, runtime->slot, shard) == move->from) {
-            ranges[count++] = take(c, runtime, move, shard);
-        }
+        struct shard_failure *shard = move->shards[i].failure;
+        failures_add_move(runtime->slot->committed, shard, move->from, c->now_ms);
+        strikes_add_move(c, runtime, move->topic, shard->report.partition);
+        ranges[count++] = (struct range){move->topic->id, shard->report.partition, 1};
     }
-    return range_set_of_unsorted(&c->effects.arena, ranges, count);
-}
-
-void failure_move_mark_ejected(const struct group_runtime *runtime, struct placement_plan *plan)
-{
-    const struct group *group = runtime->slot->committed;
-    uint64_t at = 0;
-    for (const struct shard_failure *shard;
-         (shard = sorted_array_next(&runtime->consumer->failures.shards, &at)) != NULL;) {
-        const struct failure_report *report = &shard->report;
-        const struct member *owner = consumer_owner(group, report->topic, report->partition);
-        if (failures_of(runtime->slot, report->topic, report->partition) != NULL &&
-            owner->id != shard->former_owners[0]) {
-            continue; /* it fails on its new owner too, so the shard may be at fault */
-        }
-        for (int32_t i = 0; i < FAILURES_FORMER_OWNERS; i++) {
-            const struct member *member = group_member_by_id(group, shard->former_owners[i]);
-            if (member != NULL) {
-                plan->members[group_position(group, member)].is_ejected = true;
-            }
-        }
-    }
+    return range_set_of_unsorted(arena, ranges, count);
 }
 
 /* ---- Proposals ---- */
@@ -241,26 +146,34 @@ static void on_moved(struct coordinator *c,
                      struct group_runtime *runtime,
                      const struct write_result *outcome)
 {
-    (void)outcome;
     consumer_runtime_count_epoch(c, runtime, CAUSE_FAILURE);
     standbys_request(c, runtime); /* the new owner may have been the standby */
+    if (outcome->error == KAFKA_NONE) {
+        runtime->consumer->failures.is_check_due = true; /* other shards need not await a sweep */
+    }
     wait_wake_all(c, runtime);
     runtime_mark_dirty(c, runtime);
 }
 
+/* Names the first of the [count] shards that go to this member. */
 static void log_move(struct coordinator *c,
                      const struct group *group,
-                     const struct move *move,
+                     const struct failure_move *move,
+                     const struct member *to,
                      int64_t count)
 {
+    const struct moving_shard *first = move->shards;
+    while (first->to != to) {
+        first++;
+    }
     struct effects *effects = &c->effects;
-    const struct failure_report *report = &move->first->report;
+    const struct failure_report *report = &first->failure->report;
     struct shard_digits digits;
     effects_log(effects, EFFECT_WARN,
                 "failing_shards_moved group=%s count=%lld from=%s to=%s topic=%s shard=%s error=%s",
                 effect_text(effects, group->name), (long long)count,
-                effect_text(effects, move->from->member_id),
-                effect_text(effects, move->to->member_id), effect_text(effects, move->topic->name),
+                effect_text(effects, move->from->member_id), effect_text(effects, to->member_id),
+                effect_text(effects, move->topic->name),
                 effect_text(effects, shard_names_of(move->topic, report->partition, &digits)),
                 effect_text(effects, report->error));
 }
@@ -268,25 +181,33 @@ static void log_move(struct coordinator *c,
 /* If the proposal fails, the move is retried after the backoff. */
 static void propose_move(struct coordinator *c,
                          struct group_runtime *runtime,
-                         const struct move *move)
+                         const struct failure_move *move)
 {
     const struct group *group = runtime->slot->committed;
-    struct range_set moved = take_shards(c, runtime, move);
-    int64_t more = state_size_of_ranges(2 * moved.count, 0); /* each may split another range */
+    struct range_set gained[FAILURE_DESTINATIONS_MAX];
+    struct range_set moved = {};
+    int64_t more = 0;
+    for (int32_t i = 0; i < move->destinations_count; i++) {
+        gained[i] = take_shards(c, runtime, move, move->destinations[i]);
+        moved = range_set_or(&c->effects.arena, &moved, &gained[i]);
+        more += state_size_of_ranges(2 * gained[i].count, 0); /* each may split another range */
+    }
     struct request_error failure =
         state_quota_reserve(c, NULL, STATE_QUOTA_ASSIGNMENTS, group->name, more);
     if (failure.error != KAFKA_NONE) {
         return;
     }
 
+    struct record_member_target targets[1 + FAILURE_DESTINATIONS_MAX];
+    targets[0] = edit_target(c, group, move->from, &moved, REMOVE_SHARDS);
+    for (int32_t i = 0; i < move->destinations_count; i++) {
+        targets[1 + i] = edit_target(c, group, move->destinations[i], &gained[i], ADD_SHARDS);
+        log_move(c, group, move, move->destinations[i], range_set_partitions(&gained[i]));
+    }
     struct record_consumer_rebalance bump = {.group = group->id,
                                              .epoch = batch_next_epoch(runtime),
                                              .cause = CAUSE_FAILURE,
                                              .member = move->from->id};
-    struct record_member_target targets[] = {
-        edit_target(c, group, move->from, &moved, REMOVE_SHARDS),
-        edit_target(c, group, move->to, &moved, ADD_SHARDS),
-    };
     struct record_consumer_target target = {
         .group = group->id,
         .epoch = bump.epoch,
@@ -294,7 +215,7 @@ static void propose_move(struct coordinator *c,
         .topics_version = group->consumer->topics_version,
         .pending_cause = group->consumer->pending_cause,
         .targets = targets,
-        .targets_count = 2,
+        .targets_count = 1 + move->destinations_count,
     };
     struct buf records = BUF_EMPTY;
     /* An epoch has only one target (guarantee 2), so the edit needs a new epoch. Both are in one
@@ -306,7 +227,6 @@ static void propose_move(struct coordinator *c,
     }
 
     c->counters.failure_moves += (uint64_t)range_set_partitions(&moved);
-    log_move(c, group, move, range_set_partitions(&moved));
     struct proposal *proposal = pending_write_propose(c, runtime, &records, on_moved, NULL);
     state_quota_force_reserve(c, &proposal->reserved, more);
 }
@@ -323,8 +243,8 @@ void failure_move_check(struct coordinator *c, struct group_runtime *runtime)
     if (span_equal(group->consumer->assignor, SPAN_LITERAL("range"))) {
         return; /* a move would break co-partitioning */
     }
-    struct move move = choose(c, runtime);
-    if (move.to != NULL) {
+    struct failure_move move = choose(c, runtime);
+    if (move.destinations_count > 0) {
         propose_move(c, runtime, &move);
     }
 }

@@ -48,6 +48,13 @@ static bool is_stalled(const struct group_slot *slot, const struct shard_failure
     return session != NULL && session->consumer->progress.last_request == shard->stall.request;
 }
 
+static bool is_backoff_over(const struct group_slot *slot,
+                            const struct failure_report *report,
+                            int64_t now_ms)
+{
+    return now_ms >= strikes_of(slot, report->topic, report->partition).until_ms;
+}
+
 bool failures_should_move(const struct group_slot *slot,
                           const struct shard_failure *shard,
                           int64_t now_ms)
@@ -56,7 +63,7 @@ bool failures_should_move(const struct group_slot *slot,
     if (report->count < LIMIT_FAILURE_ATTEMPTS || !is_failing(slot->committed, report)) {
         return false;
     }
-    return now_ms >= strikes_of(slot, report->topic, report->partition).until_ms;
+    return shard->has_failed_after_backoff && is_backoff_over(slot, report, now_ms);
 }
 
 static int64_t committed_offset(const struct group *group, const struct failure_report *report)
@@ -136,15 +143,16 @@ static void sweep_shard(struct coordinator *c,
         shard->report.count = 0; /* a worker repeats the report for as long as the shard fails */
     }
 
+    bool has_former_owners = shard->former_owners[0] != 0;
     if (is_failing(runtime->slot->committed, &shard->report)) {
         failures->failing_count++;
+        failures->failing_again_count += has_former_owners;
         if (failures_should_move(runtime->slot, shard, c->now_ms)) {
             failures->is_check_due = true;
         }
         return;
     }
 
-    bool has_former_owners = shard->former_owners[0] != 0;
     if (!has_former_owners) {
         if (!is_kept && !is_stalled(runtime->slot, shard)) {
             drop(c, failures, shard);
@@ -167,10 +175,15 @@ static void sweep(void *ctx, struct deadline *deadline)
     struct consumer_runtime *cg = container_of(deadline, struct consumer_runtime, failures.sweep);
     struct failures *failures = &cg->failures;
     uint64_t at = 0;
+    int32_t was_failing_again = failures->failing_again_count;
     failures->failing_count = 0;
+    failures->failing_again_count = 0;
     for (struct shard_failure *shard;
          (shard = sorted_array_next(&failures->shards, &at)) != NULL;) {
         sweep_shard(c, cg->runtime, shard);
+    }
+    if (failures->failing_again_count != was_failing_again) {
+        standbys_request(c, cg->runtime); /* these shards decide who is ejected (ejection.h) */
     }
     if (c->now_ms >= failures->incomplete_until_ms) {
         failures->incomplete_until_ms = 0;
@@ -220,6 +233,7 @@ void failures_reset(struct coordinator *c,
         }
         bool is_selected = topic == 0 || shard->report.topic == topic;
         if (is_selected && shard->former_owners[0] != 0) {
+            shard->has_failed_after_backoff = true;
             memset(shard->former_owners, 0, sizeof shard->former_owners);
             target_request(c, runtime, CAUSE_LOAD);
         }
@@ -344,6 +358,7 @@ void failures_report(struct coordinator *c,
             shard->interval_ms = max(shard->interval_ms, c->now_ms - shard->failed_ms);
         }
         shard->failed_ms = c->now_ms;
+        shard->has_failed_after_backoff = is_backoff_over(runtime->slot, report, c->now_ms);
     }
 
     uint8_t *text = shard->text;

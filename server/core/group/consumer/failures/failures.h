@@ -35,9 +35,10 @@ struct failure_series {
 struct shard_failure {
     struct failure_report report; /* the latest; its error points into [text] */
     int64_t reported_ms;
-    int64_t failed_ms;   /* when its count last increased */
-    int64_t interval_ms; /* the longest between consecutive failures */
-    int64_t waiting_ms;  /* since its first report, or the last attempt to move it */
+    int64_t failed_ms;             /* when its count last increased */
+    int64_t interval_ms;           /* the longest between consecutive failures */
+    int64_t waiting_ms;            /* since its first report, or the last attempt to move it */
+    bool has_failed_after_backoff; /* its latest failure came when no back-off delayed a move */
     uint64_t former_owners[FAILURES_FORMER_OWNERS]; /* member.id, the latest first */
     struct failure_series series;
     uint8_t text[LIMIT_FAILURE_ERROR_BYTES];
@@ -51,6 +52,7 @@ struct failures {
     struct deadline sweep;
     int64_t incomplete_until_ms; /* 0: no report was ignored recently */
     int32_t failing_count;       /* at the last sweep */
+    int32_t failing_again_count; /* those of them that have been moved before */
     bool is_check_due;           /* failure_move_check() has work */
 };
 
@@ -70,7 +72,8 @@ void failures_report_stall(struct coordinator *c,
 bool failures_has_paused(const struct group_runtime *runtime);
 /* Records that a report was ignored because of a limit. */
 void failures_mark_incomplete(struct coordinator *c, struct failures *failures);
-/* Forgets on which workers shards have failed. Selects them like strikes_reset(). */
+/* Forgets on which workers shards have failed, and lets those that still fail move at once. Selects
+ * them like strikes_reset(). */
 void failures_reset(struct coordinator *c,
                     struct group_runtime *runtime,
                     uint64_t topic,
@@ -80,7 +83,8 @@ void failures_add_move(const struct group *group,
                        struct shard_failure *shard,
                        const struct member *owner,
                        int64_t now_ms);
-/* Whether the shard has failed often enough under its current owner, and its backoff is over. */
+/* Whether the shard has failed often enough under its current owner, and the last time after its
+ * back-off. Work that has run since an earlier failure may be well again. */
 bool failures_should_move(const struct group_slot *slot,
                           const struct shard_failure *shard,
                           int64_t now_ms);

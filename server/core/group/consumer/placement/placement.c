@@ -2,7 +2,7 @@
 
 #include "rpc/base/minmax.h"
 #include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/consumer/failures/failure_move.h"
+#include "server/core/group/consumer/failures/ejection.h"
 #include "server/core/group/consumer/member/long_poll.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
 #include "server/core/group/consumer/subscription/job_subscriptions.h"
@@ -379,6 +379,14 @@ static void copy_readiness(const struct group_runtime *runtime, struct placement
     }
 }
 
+static void copy_ejections(const struct group_runtime *runtime, struct job *job)
+{
+    const bool *is_ejected = ejection_find(runtime, &job->arena);
+    for (int32_t i = 0; i < job->plan->members_count; i++) {
+        job->plan->members[i].is_ejected = is_ejected[i];
+    }
+}
+
 static void copy_labels(const struct group *group, struct job *job)
 {
     if (!job->subscriptions->assignable.has_requirements && standbys_wanted(group) == 0) {
@@ -425,7 +433,7 @@ void placement_prepare(struct coordinator *c, struct group_runtime *runtime, str
     copy_seek_pauses(group, job);
     copy_readiness(runtime, job->plan);
     standbys_prepare(c, runtime, job);
-    failure_move_mark_ejected(runtime, job->plan);
+    copy_ejections(runtime, job);
     strikes_list_suspects(runtime, job);
 }
 

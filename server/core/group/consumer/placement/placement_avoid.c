@@ -1,6 +1,6 @@
 /* Steps 7, 11 and 12 of placement_steps.h keep shards away from members that may fail them.
  *
- * - An ejected member (failure_move.h) gets no further shards.
+ * - An ejected member (ejection.h) gets no further shards.
  * - A suspect shard (strikes.h) does not join another one while some member has none.
  * - A young member gets no suspect whose last owner was young too.
  *
@@ -257,14 +257,12 @@ static bool redirect(struct takers *takers, struct placed_shard *shard, int32_t 
 
 void placement_avoid_ejected(const struct placement_run *run)
 {
-    int32_t ejected = 0;
+    bool has_ejected = false;
     for (int32_t i = 0; i < run->members_count; i++) {
-        if (run->members[i].is_ejected) {
-            ejected++;
-        }
+        has_ejected |= run->members[i].is_ejected;
     }
-    if (ejected == 0 || 2 * ejected > run->members_count) {
-        return; /* a common cause is likely, and the rest would be overloaded */
+    if (!has_ejected) {
+        return;
     }
 
     struct takers takers = takers_new(run, AVOID_EJECTED);

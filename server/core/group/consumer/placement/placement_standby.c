@@ -7,7 +7,11 @@
  *
  * A move costs a reload. So an owner's standbys stay, unless one is in the wrong rack or a member
  * has far more than the mean. They are then evened out, so that the next change moves none. Shards
- * count by their weights if the assignor uses those. */
+ * count by their weights if the assignor uses those.
+ *
+ * A copy that a member has before this step is afterwards in one of three states. It is *kept* if
+ * it fills one of its shard's slots. It is *outgoing* if it has lost its slot, as on an ejected
+ * member, but stays until the slots have ready copies. Otherwise it is dropped. */
 #include "rpc/base/minmax.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
 #include "server/core/group/consumer/subscription/assignable_shards.h"
@@ -31,6 +35,7 @@ struct chooser {
     const struct placement_run *run;
     int32_t wanted;     /* standbys for each shard */
     int32_t *slots;     /* [wanted] members for each shard, or NO_MEMBER */
+    int32_t *outgoing;  /* per shard: how many such copies it has */
     struct pool *pools; /* per kind */
 
     /* Per member. */
@@ -77,39 +82,100 @@ static bool may_have_standby(const struct job *job, const struct placed_shard *s
            0;
 }
 
-static void keep(const struct chooser *chooser, const struct placed_shard *shard, int32_t member)
+static bool may_stay(const struct chooser *chooser,
+                     const struct placed_shard *shard,
+                     int32_t member)
 {
     const struct placement_run *run = chooser->run;
     if (shard->planned == member || chooser->room[member] == 0) {
-        return;
+        return false;
     }
-    if (!may_have_standby(run->job, shard) || !placement_may_own(run, member, shard)) {
-        return;
+    return may_have_standby(run->job, shard) && placement_may_own(run, member, shard);
+}
+
+typedef void copy_fn(const struct chooser *chooser,
+                     const struct placed_shard *shard,
+                     int32_t member);
+
+/* Visits those of the member's [copies] that may stay, in the order of the shards. */
+static void each_copy(const struct chooser *chooser,
+                      int32_t member,
+                      struct range_set copies,
+                      copy_fn *visit)
+{
+    const struct placement_run *run = chooser->run;
+    for (int32_t i = 0; i < copies.count; i++) {
+        struct range range = copies.ranges[i];
+        int32_t topic = placement_topic_index(run->job, range.topic);
+        for (int32_t p = range.first; p < range.first + range.count; p++) {
+            const struct placed_shard *shard = placement_shard(run, topic, p);
+            if (shard != nullptr && may_stay(chooser, shard, member)) {
+                visit(chooser, shard, member);
+            }
+        }
     }
+}
+
+static void keep(const struct chooser *chooser, const struct placed_shard *shard, int32_t member)
+{
     int32_t *slots = slots_of(chooser, shard);
     for (int32_t i = 0; i < chooser->wanted; i++) {
         if (slots[i] == NO_MEMBER) {
             slots[i] = member;
             chooser->room[member]--;
-            chooser->total[member] += placement_weight_of(run, shard);
+            chooser->total[member] += placement_weight_of(chooser->run, shard);
             return;
         }
     }
 }
 
-static void keep_all(const struct chooser *chooser, int32_t member)
+/* A shard has more copies than slots if an ejection has ended early, so the ready ones come first.
+ */
+static void keep_all(const struct chooser *chooser)
 {
     const struct placement_run *run = chooser->run;
-    const struct range_set *before = &run->job->plan->standbys[member].before;
-    for (int32_t i = 0; i < before->count; i++) {
-        struct range range = before->ranges[i];
-        int32_t topic = placement_topic_index(run->job, range.topic);
-        for (int32_t p = range.first; p < range.first + range.count; p++) {
-            const struct placed_shard *shard = placement_shard(run, topic, p);
-            if (shard != nullptr) {
-                keep(chooser, shard, member);
-            }
+    const struct plan_standbys *has = run->job->plan->standbys;
+    for (int32_t i = 0; i < run->members_count; i++) {
+        if (can_stand_by(run, i) && !run->members[i].is_ejected) {
+            each_copy(chooser, i, range_set_and(run->scratch, &has[i].before, &has[i].ready), keep);
         }
+    }
+    for (int32_t i = 0; i < run->members_count; i++) {
+        if (can_stand_by(run, i) && !run->members[i].is_ejected) {
+            each_copy(chooser, i, range_set_minus(run->scratch, &has[i].before, &has[i].ready),
+                      keep);
+        }
+    }
+}
+
+/* Each outgoing copy stands in for a slot that is empty. One that is ready also stands in for a
+ * slot whose copy is not. Call it when the slots are final. */
+static void keep_outgoing(const struct chooser *chooser,
+                          const struct placed_shard *shard,
+                          int32_t member)
+{
+    const struct placement_run *run = chooser->run;
+    struct plan_standbys *standbys = run->job->plan->standbys;
+    bool is_ready = placement_set_has(run, &standbys[member].ready, shard);
+    const int32_t *slots = slots_of(chooser, shard);
+    int32_t lacking = 0;
+    for (int32_t i = 0; i < chooser->wanted; i++) {
+        if (slots[i] == NO_MEMBER) {
+            lacking++;
+            continue;
+        }
+        bool is_loading = !placement_set_has(run, &standbys[slots[i]].ready, shard);
+        if (is_ready && is_loading) {
+            lacking++;
+        }
+    }
+
+    int32_t *outgoing = &chooser->outgoing[shard - run->shards];
+    if (*outgoing < lacking) {
+        (*outgoing)++;
+        chooser->room[member]--;
+        placement_set_push(run, &standbys[member].after, shard);
+        run->job->plan->has_outgoing_copies = true;
     }
 }
 
@@ -150,7 +216,7 @@ static struct pool *pool_of(const struct chooser *chooser, int32_t kind)
     }
     pool->members = placement_ints(run, run->members_count, NO_MEMBER);
     for (int32_t i = 0; i < run->members_count; i++) {
-        /* These keep their copies for now, but would take over no shard. */
+        /* These would take over no shard. */
         bool is_unfit = plan_is_draining(&run->members[i]) || run->members[i].is_ejected;
         if (can_stand_by(run, i) && !is_unfit && chooser->room[i] > 0 &&
             placement_may_own_kind(run, i, kind)) {
@@ -359,6 +425,7 @@ static struct chooser chooser_new(const struct placement_run *run)
         .run = run,
         .wanted = input->standbys,
         .slots = placement_ints(run, run->shards_count * input->standbys, NO_MEMBER),
+        .outgoing = placement_ints(run, run->shards_count, 0),
         .pools = arena_alloc(run->scratch, (size_t)run->kinds_count * sizeof(struct pool)),
         .room =
             placement_ints(run, run->members_count, min(input->max_shards, LIMIT_STANDBY_SHARDS)),
@@ -374,14 +441,15 @@ void placement_choose_standbys(const struct placement_run *run)
         return;
     }
     struct chooser chooser = chooser_new(run);
-    for (int32_t i = 0; i < run->members_count; i++) {
-        if (can_stand_by(run, i)) {
-            keep_all(&chooser, i);
-        }
-    }
+    keep_all(&chooser);
     /* A shard that seems to lack a standby may have one that this leader has not heard of. */
     if (!run->job->placement->awaits_copies) {
         add_and_move(&chooser);
+    }
+    for (int32_t i = 0; i < run->members_count; i++) {
+        if (can_stand_by(run, i) && run->members[i].is_ejected) {
+            each_copy(&chooser, i, standbys[i].before, keep_outgoing);
+        }
     }
 
     for (int32_t i = 0; i < run->shards_count; i++) {

@@ -23,7 +23,7 @@ struct plan_member {
 
     enum plan_role role;
     bool is_away;
-    bool is_ejected; /* see failure_move.h */
+    bool is_ejected; /* see ejection.h */
     bool
         is_unpaired; /* it is new and unlike the others, so it may replace one: placement_roles.c */
     int32_t capacity;
@@ -56,6 +56,7 @@ struct placement_plan {
     int32_t members_count;
     int64_t warmup_due_ms;          /* the earliest incoming_due_ms, or PLAN_NEVER */
     bool has_redirected_suspects;   /* it may be unbalanced until their strikes expire */
+    bool has_outgoing_copies;       /* they go when other standbys are ready */
     int32_t shards_without_kind;    /* they exceed LIMIT_REQUIREMENT_SETS */
     struct plan_standbys *standbys; /* per member; NULL: the group has no standbys */
     struct arena arena;

@@ -245,6 +245,7 @@ void standbys_install(struct coordinator *c,
                       const struct placement_plan *plan)
 {
     const struct group *group = runtime->slot->committed;
+    runtime->consumer->standbys.has_outgoing_copies = plan != nullptr && plan->has_outgoing_copies;
     if (!runtime->consumer->standbys.has_workers && standbys_wanted(group) == 0) {
         return;
     }
@@ -266,6 +267,12 @@ void standbys_install(struct coordinator *c,
 }
 
 /* ---- Workers ---- */
+
+struct range_set standbys_ready_of(const struct group_runtime *runtime, const struct member *member)
+{
+    const struct standby_session *standby = standby_of(session_of(runtime, member));
+    return standby == nullptr ? (struct range_set){} : standby->ready;
+}
 
 bool standbys_invite(const struct group *group,
                      const struct member *member,
@@ -301,6 +308,11 @@ static void update(struct coordinator *c,
     struct arena *arena = &c->effects.arena;
     if (report->ready.count + report->not_ready.count > 0) {
         struct range_set ready = range_set_and(arena, &report->ready, &standby->listed);
+        bool may_replace_copy = session->runtime->consumer->standbys.has_outgoing_copies &&
+                                !range_set_is_subset(&ready, &standby->ready);
+        if (may_replace_copy) {
+            standbys_request(c, session->runtime);
+        }
         ready = range_set_or(arena, &ready, &standby->ready);
         store_ready(arena, standby, member, range_set_minus(arena, &ready, &report->not_ready));
     }

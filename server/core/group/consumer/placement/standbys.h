@@ -20,7 +20,8 @@ constexpr int64_t STANDBYS_FIRST_VERSION = 1;
 struct standbys {
     struct deadline settled; /* the announcements of a moment cost one trial together */
     bool is_trial_due;
-    bool has_workers; /* some session has had a struct standby_session */
+    bool has_outgoing_copies; /* as in the latest plan */
+    bool has_workers;         /* some session has had a struct standby_session */
 };
 
 void standbys_init(struct standbys *standbys);
@@ -47,6 +48,9 @@ void standbys_install(struct coordinator *c,
 
 /* ---- Workers ---- */
 
+/* The shards of which the worker has a copy. Valid until its next heartbeat, or the next plan. */
+struct range_set standbys_ready_of(const struct group_runtime *runtime,
+                                   const struct member *member);
 /* Whether the worker could be a standby, and has not announced that. */
 bool standbys_invite(const struct group *group,
                      const struct member *member,

@@ -4,8 +4,6 @@
 #include "server/core/group/consumer/target/job.h"
 #include "server/core/state/topic/shard_names.h"
 
-/* An idle shard weighs 1/IDLE_PART of the mean, so that no member collects all idle shards. */
-enum { IDLE_PART = 20 };
 /* Fixed cost of a topic, in partitions. */
 enum { TOPIC_WORK = 20 };
 
@@ -129,7 +127,7 @@ static struct sums complete(struct job *job)
 void job_weigh(struct job *job)
 {
     struct sums sums = complete(job);
-    double idle_load = sums.count == 0 ? 0 : sums.load / (double)sums.count / (double)IDLE_PART;
+    double idle_load = sums.count == 0 ? 0 : sums.load / (double)sums.count / LOADS_IDLE_PART;
     /* A power of two keeps the ratios of whole numbers exact. Loads have three decimals. */
     double scale = 1 << 20;
     while (sums.highest * scale > (double)ASSIGNOR_WEIGHT) {

@@ -17,6 +17,9 @@ struct coordinator;
 struct group_runtime;
 struct group_slot;
 
+/* An idle shard weighs this part of the mean, so that no member collects all idle shards. */
+constexpr double LOADS_IDLE_PART = 20;
+
 /* All zero: no load was reported, and the shard may move. */
 struct shard_load {
     int64_t known_until_ms; /* LIMIT_LOAD_MEMORY_MS after the last report */

@@ -126,9 +126,12 @@ static void report(int worker, struct worker_heartbeat_request *request)
                 (struct worker_standby){numbered("t/s", i), copy->is_loaded};
             copy->is_reported = copy->is_loaded;
         }
-        if (from->is_failing && service.owner[i] == worker) {
+        if (service.owner[i] == worker && (from->is_failing || service.is_failing[i])) {
+            int32_t seconds = (int32_t)((fixture.harness.now_ms - service.started_ms[i]) / 1000);
+            int32_t count = from->is_failing ? LIMIT_FAILURE_ATTEMPTS + seconds : 0;
             failures[request->failures_count++] = (struct worker_failure){
-                numbered("t/s", i), service.owner_epoch[i], 3, SPAN_LITERAL("failed")};
+                numbered("t/s", i), service.owner_epoch[i], count, SPAN_LITERAL("failed")};
+            service.is_failing[i] = from->is_failing;
         }
     }
     from->must_report = false;
@@ -145,6 +148,8 @@ static void start_shards(int worker, const struct worker_heartbeat_response *res
         ensure(service.owner[shard] == NOBODY);
         service.owner[shard] = worker;
         service.owner_epoch[shard] = response->shards[i].owner_epoch;
+        service.started_ms[shard] = fixture.harness.now_ms;
+        service.is_failing[shard] = false;
         struct service_copy *copy = &service.workers[worker].copies[shard];
         if (copy->is_loaded) {
             service.counts.warm_starts++;

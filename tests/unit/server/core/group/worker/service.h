@@ -18,7 +18,7 @@ struct service_worker {
     struct service_options options;
     bool is_running, is_draining, is_drained;
     bool is_slow;          /* it loads nothing */
-    bool is_failing;       /* its work fails */
+    bool is_failing;       /* its work fails three times at once, and then once a second */
     bool ignores_standbys; /* as a client that does not know them */
     int64_t version, standby_version;
     int32_t standby_items; /* in its heartbeats and their responses so far */
@@ -34,6 +34,8 @@ extern struct service {
     int32_t shards_count;
     int owner[SERVICE_SHARDS];
     int64_t owner_epoch[SERVICE_SHARDS];
+    int64_t started_ms[SERVICE_SHARDS];
+    bool is_failing[SERVICE_SHARDS]; /* as its owner has last reported */
     struct service_counts {
         int32_t warm_starts, cold_starts; /* with and without a copy */
         int32_t loads, discards;          /* of copies */

@@ -93,6 +93,7 @@ Test(failures, a_shard_that_fails_everywhere_visits_all_workers_with_backoff)
         int64_t due_ms = fixture.harness.now_ms + 1000 * backoffs_s[i];
         while (fixture.moves == i) {
             cr_assert_lt(fixture.harness.now_ms, due_ms + 2000);
+            fixture.workers[fixture.owner[0]].failures++;
             run(1);
         }
         cr_assert_gt(fixture.harness.now_ms, due_ms - 500 * backoffs_s[i] - 2000);
@@ -102,6 +103,18 @@ Test(failures, a_shard_that_fails_everywhere_visits_all_workers_with_backoff)
     resume(SPAN_LITERAL("t/s0"));
     run(2000);
     cr_assert_gt(fixture.moves, 8);
+}
+
+/* A command that prints nothing ends its series of failures only after a minute. */
+Test(failures, a_move_that_has_waited_for_its_backoff_needs_another_failure)
+{
+    start(1, 2);
+    fixture.workers[0].failures = fixture.workers[1].failures = LIMIT_FAILURE_ATTEMPTS;
+    run(50000);
+    cr_assert_eq(fixture.moves, 2);
+    fixture.workers[0].failures++;
+    run(2000);
+    cr_assert_eq(fixture.moves, 3);
 }
 
 Test(failures, a_failing_worker_loses_its_shards_and_is_tried_again_later)
