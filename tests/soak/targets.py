@@ -43,6 +43,7 @@ CLUSTER_WORKLOADS = {
     "membership": "--workload kafka changes_ms=1000 segment_kb=128",
     "repeatable": "--workload kafka --twice",
     "workers": "--workload workers segment_kb=128",
+    "serving": "--workload serving segment_kb=128",
     "streams": "--workload streams segment_kb=128",
     "smoke": "--workload smoke --twice",
     "slow_disks": "--workload slow_disks",

@@ -52,6 +52,7 @@ add_library(sim_workloads OBJECT EXCLUDE_FROM_ALL
     workers/worker_oracle.c
     workers/worker_standby.c
     workers/worker_nemesis.c
+    workers/workload_serving.c
     workers/workload_workers.c
     runner/reconfig.c
     runner/foreign_cluster.c runner/nemesis.c
@@ -75,5 +76,6 @@ else()
     add_test(NAME sim.kafka COMMAND sim 9 40)
 endif()
 add_test(NAME sim.workers COMMAND sim 1 3 --workload workers segment_kb=128)
+add_test(NAME sim.serving COMMAND sim 1 3 --workload serving segment_kb=128)
 add_test(NAME sim.streams COMMAND sim 1 2 --workload streams segment_kb=128)
 add_test(NAME sim.repeatable COMMAND sim 31 1 --twice)

@@ -1,6 +1,7 @@
 /* A minimal conforming client of the worker protocol (worker_set.h). */
 #include <inttypes.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "tests/simulation/cluster/oracle/oracle_release.h"
 #include "tests/simulation/cluster/workers/lossy_rpc.h"
@@ -37,7 +38,7 @@ bool worker_hangs(const struct sim *sim, const struct worker *worker)
 bool worker_prepares(const struct sim *sim, const struct worker *worker)
 {
     if (sim->worker_set->is_stateful) {
-        return worker->number % 5 != 0;
+        return sim->worker_set->is_uniform || worker->number % 5 != 0;
     }
     return sim->options.has_policies && worker->number % 3 == 0;
 }
@@ -55,7 +56,7 @@ static void begin(struct sim *sim, void *who, uint64_t tag)
     }
     worker->number = ++sim->worker_set->members;
     worker->reports_delta = rng_per_mille(&sim->rng, 500);
-    worker->has_name = rng_per_mille(&sim->rng, 500);
+    worker->has_name = !sim->worker_set->is_uniform && rng_per_mille(&sim->rng, 500);
     worker->is_slow = rng_per_mille(&sim->rng, 150);
     worker->has_release_timeout = rng_per_mille(&sim->rng, 500);
     worker->has_label = sim->worker_set->is_stateful && rng_per_mille(&sim->rng, 400);
@@ -78,6 +79,12 @@ void worker_crash(struct sim *sim, struct worker *worker, bool has_watchdog)
     }
     *worker = (struct worker){.heartbeat = worker->heartbeat, .machine = worker->machine};
     schedule(sim, worker, rng_below(&sim->rng, WORKER_SET_RESTART_MS), begin);
+}
+
+void worker_switch_off(struct sim *sim, struct worker *worker)
+{
+    worker_crash(sim, worker, true);
+    worker->heartbeat++; /* cancels the restart */
 }
 
 static void give_up(struct sim *sim, void *who, uint64_t tag)
@@ -142,8 +149,10 @@ static void apply_assignment(struct sim *sim,
         int s = worker_set_shard_of(response->shards[i].shard);
         is_named[s] = true;
         if (worker->owned_shards[s].epoch != response->shards[i].owner_epoch) {
-            worker->owned_shards[s] = (struct owned_shard){
-                response->shards[i].owner_epoch, response->shards[i].offset, INT64_MAX, false};
+            worker->owned_shards[s] = (struct owned_shard){.epoch = response->shards[i].owner_epoch,
+                                                           .offset = response->shards[i].offset,
+                                                           .stop_ms = INT64_MAX};
+            worker_standby_check_start(sim, worker, s);
             worker_oracle_check_start(sim, s, &worker->owned_shards[s]);
         }
     }
@@ -215,6 +224,25 @@ static void on_response(struct sim *sim, void *who, uint64_t tag, const void *re
 
 /* ---- Heartbeats ---- */
 
+static void report_failure(struct sim *sim,
+                           struct worker *worker,
+                           int shard,
+                           struct worker_heartbeat_request *request)
+{
+    struct owned_shard *owned_shard = &worker->owned_shards[shard];
+    bool fails_in_chaos = worker->number % 4 == 0;
+    if (worker->is_failing || (fails_in_chaos && sim->stage == STAGE_CHAOS)) {
+        owned_shard->failures = max(owned_shard->failures + 1, LIMIT_FAILURE_ATTEMPTS);
+        sim->worker_set->failures++;
+    } else if (fails_in_chaos || owned_shard->failures > 0) {
+        owned_shard->failures = 0;
+    } else {
+        return;
+    }
+    request->failures[request->failures_count++] = (struct worker_failure){
+        worker_set_shard(shard), owned_shard->epoch, owned_shard->failures, SPAN_LITERAL("failed")};
+}
+
 static void report(struct sim *sim, struct worker *worker, struct worker_heartbeat_request *request)
 {
     bool is_busy = rng_per_mille(&sim->rng, 400);
@@ -228,11 +256,7 @@ static void report(struct sim *sim, struct worker *worker, struct worker_heartbe
                 request->load[request->load_count++] =
                     (struct worker_load){worker_set_shard(s), load};
             }
-            if (worker->number % 4 == 0) {
-                int32_t count = sim->stage == STAGE_CHAOS ? LIMIT_FAILURE_ATTEMPTS : 0;
-                request->failures[request->failures_count++] = (struct worker_failure){
-                    worker_set_shard(s), owned_shard->epoch, count, SPAN_LITERAL("failed")};
-            }
+            report_failure(sim, worker, s, request);
             bool may_stop = sim->stage == STAGE_CHAOS && owned_shard->stop_ms != HANGS_MS;
             bool gives_back = may_stop && rng_per_mille(&sim->rng, 20);
             owned_shard->stop_ms = gives_back ? sim->now_ms : owned_shard->stop_ms;
@@ -245,7 +269,7 @@ static void report(struct sim *sim, struct worker *worker, struct worker_heartbe
                                        .time_ms = -1,
                                        .text = SPAN_EMPTY};
         }
-        if ((worker->preparing >> s & 1) != 0 && is_busy) {
+        if ((worker->preparing >> s & 1) != 0 && is_busy && !worker->fails_to_prepare) {
             request->ready[request->ready_count++] = worker_set_shard(s);
         }
         owned_shard->is_released = owned_shard->epoch != 0 && owned_shard->stop_ms <= sim->now_ms;

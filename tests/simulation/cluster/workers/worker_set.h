@@ -1,5 +1,5 @@
-/* State of the "workers" workload: five clients of the worker protocol in one group, which
- * processes the named shards a/0 to a/5 and b/0 to b/5. */
+/* State of the workloads "workers" and "serving": five clients of the worker protocol in one group,
+ * which processes the named shards a/0 to a/5 and b/0 to b/5. */
 #ifndef TESTS_SIMULATION_CLUSTER_WORKERS_WORKER_SET_H
 #define TESTS_SIMULATION_CLUSTER_WORKERS_WORKER_SET_H
 
@@ -23,6 +23,7 @@ struct owned_shard {
     int64_t epoch;    /* owner epoch; 0: not assigned */
     int64_t offset;   /* -1: never processed */
     int64_t stop_ms;  /* when processing stops; INT64_MAX: no release was requested */
+    int32_t failures; /* in a row, as last reported */
     bool is_released; /* as reported in the latest heartbeat */
 };
 
@@ -35,6 +36,8 @@ struct worker {
     bool is_stuck;      /* all its work hangs when it is asked to stop */
     unsigned preparing; /* a bit for each shard that it was last asked to prepare */
     bool has_label;
+    bool is_failing;       /* its work fails three times at once, and then with each heartbeat */
+    bool fails_to_prepare; /* no warm-up and no copy becomes ready */
     int64_t standby_version;
     unsigned listed, loaded; /* a bit for each shard of its standby list, and for each copy */
     int machine;
@@ -52,14 +55,17 @@ struct shard_model {
     int64_t epoch, offset;  /* in the committed state */
     int64_t worked_epoch;   /* highest owner epoch at which it was processed */
     int64_t worked_ms;      /* when it was last processed */
+    bool must_start_warm;   /* its next owner must have a copy */
 };
 
 struct worker_set {
     struct worker workers[WORKER_SET_SIZE];
     struct shard_model shard_models[WORKER_SET_SHARDS];
     bool reports_load;
-    bool is_stateful; /* shards require a label, and have standbys */
-    uint64_t loads;   /* of copies */
+    bool is_stateful;  /* shards require a label, and have standbys */
+    bool is_uniform;   /* every worker prepares, and none has a name under which it returns */
+    uint64_t loads;    /* of copies */
+    uint64_t failures; /* that were reported */
     int32_t backoff_max_ms;
     char done_seek[TEXT]; /* the id of the latest GroupSeek, if it is done */
     uint64_t members, handovers, saves, fencings, seeks, resumptions, expiries;
@@ -96,6 +102,8 @@ void worker_standby_send(struct sim *sim,
 void worker_standby_receive(struct sim *sim,
                             struct worker *worker,
                             const struct worker_heartbeat_response *response);
+/* Call when the worker is assigned the shard. */
+void worker_standby_check_start(struct sim *sim, const struct worker *worker, int shard);
 /* Checks that each shard has exactly one copy, if a worker could have it. */
 void worker_standby_check(struct sim *sim);
 
@@ -104,6 +112,8 @@ void worker_standby_check(struct sim *sim);
 /* Stops all processing, and restarts the worker shortly after. With [has_watchdog], a DELETE
  * reports the crash. */
 void worker_crash(struct sim *sim, struct worker *worker, bool has_watchdog);
+/* The same with a watchdog, but it stays off until the next worker_crash(). */
+void worker_switch_off(struct sim *sim, struct worker *worker);
 bool worker_is_processing(const struct sim *sim, const struct worker *worker, int shard);
 /* Whether some of its work runs, and will never stop by itself. */
 bool worker_hangs(const struct sim *sim, const struct worker *worker);
@@ -136,5 +146,6 @@ void worker_nemesis_make_shards(struct sim *sim);
 void worker_nemesis_lift_policy(struct sim *sim);
 
 extern const struct workload workload_workers;
+extern const struct workload workload_serving;
 
 #endif

@@ -22,7 +22,8 @@ void worker_standby_send(struct sim *sim,
         if (has(worker->listed, s)) {
             request->standby_ready[request->standby_ready_count++] = item;
         }
-        if (needs_copy(worker, s) && !item.is_ready && rng_per_mille(&sim->rng, 700)) {
+        bool lacks_copy = needs_copy(worker, s) && !item.is_ready;
+        if (lacks_copy && !worker->fails_to_prepare && rng_per_mille(&sim->rng, 700)) {
             request->standby_fetch[request->standby_fetch_count++] = item;
         }
     }
@@ -50,6 +51,15 @@ void worker_standby_receive(struct sim *sim,
             worker->loaded &= ~(1U << s);
         }
     }
+}
+
+void worker_standby_check_start(struct sim *sim, const struct worker *worker, int shard)
+{
+    struct shard_model *model = &sim->worker_set->shard_models[shard];
+    if (model->must_start_warm && !has(worker->loaded, shard)) {
+        sim_fail(sim, "%.3s starts without a copy", worker_set_shard(shard).data);
+    }
+    model->must_start_warm = false;
 }
 
 void worker_standby_check(struct sim *sim)
