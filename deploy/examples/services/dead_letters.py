@@ -25,6 +25,7 @@ def handle(shard: roster.Shard, record: str) -> bool:
             raise  # Roster retries, with a back-off
         except Exception as error:
             last_error = error
+        # A shutdown can make a good record fail just before the work is told to stop.
         if attempt < ATTEMPTS and not shard.sleep(0.2 * attempt):
             return False
 

@@ -53,9 +53,8 @@ RULES = {
     "metrics": "Export the metrics of `rosterctl work` under their names, with the label `group`.",
     "hold": "A hold counts as running work, and begins only while work could. In a handover, ask "
     "the work function to stop after the last hold has ended.",
-    "leave": "To end, stop all work, also without a leader, send the last offset, and only then "
-    "DELETE the member. If `leaving` is not sent, stop sending heartbeats after the release "
-    "timeout.",
+    "leave": "To end, stop all work at once, send the last offset, and only then DELETE the "
+    "member. If `leaving` is not sent, stop sending heartbeats after the release timeout.",
     "drain": "To drain, say `draining` and keep working. Leave after `drained`, at a deadline, "
     "or when the lease has expired.",
     "prepare": "Load each shard of `prepare`, then name it in `ready`, also after an error. Start "

@@ -496,34 +496,30 @@ def early(harness):
 
 @scenario
 def unasked(harness):
-    """No leader responds after SIGTERM. The work stops all the same, long before the pause."""
+    """No leader responds after SIGTERM. The work is asked to stop before the first `leaving`."""
+    offsets_at_leave = []
 
     def ignore_leaving(call):
-        return no_leader(call) if call.heartbeat.get("leaving") else call.forward()
+        if not call.heartbeat.get("leaving"):
+            return call.forward()
+        with harness.checker.up_to_date():
+            if not offsets_at_leave:
+                offsets_at_leave.extend((t, t.offset) for t in a.ownerships())
+        return no_leader(call)
 
-    (harness.folder / "resume").touch()
     a = harness.worker(ignore_leaving).start("careless").await_shards(4)
     a.signal(signal.SIGTERM)
     harness.wait(lambda: have_all_stopped(harness), "leave", "the work of A is asked to stop")
+    harness.wait(lambda: offsets_at_leave, "leave", "A sends `leaving`")
+    # One step may have begun. A supervisor's request takes a moment to reach the work.
+    allowed = STEPS_UNTIL_STOPPED if harness.is_supervisor else 1
+    for ownership, offset in offsets_at_leave:
+        if ownership.offset > offset + allowed:
+            steps = ownership.offset - offset
+            raise Violation("leave", f"{ownership} made {steps} steps after `leaving`.")
+    (harness.folder / "resume").touch()
     a.proxy.intercept = Request.forward
     a.await_end("leave")
-
-
-@scenario
-def obedient(harness):
-    """Work finishes after SIGTERM, before the leader has asked for its shard. It is read on."""
-
-    def end_work_in_flight(call):
-        if call.heartbeat.get("leaving"):
-            for name in NAMES:
-                (harness.folder / f"{name}.end").touch()
-            time.sleep(0.1)
-        return call.forward()
-
-    a = harness.worker(end_work_in_flight).start("stream").await_shards(4)
-    a.stop()
-    if any(a.sent("finished")):
-        raise Violation("finish", "A has sent a finish that its work made during the shutdown.")
 
 
 @scenario

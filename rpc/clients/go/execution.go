@@ -12,10 +12,10 @@ func (m *member) isInAssignment(s *ownedShard) bool {
 	return m.lastResponse.Shards[s.id].OwnerEpoch == s.ownerEpoch
 }
 
-// isAssigned reports whether the shard stays here. That of a member that has given up does not,
-// even if the cluster keeps it in the assignment for the next worker of this name.
+// isAssigned reports whether the shard stays here. That of a leaving member does not, even if the
+// cluster keeps it in the assignment for the next worker of this name.
 func (m *member) isAssigned(s *ownedShard) bool {
-	return m.isInAssignment(s) && !m.hasGivenUp()
+	return m.isInAssignment(s) && !m.isLeaving()
 }
 
 func (m *member) requestStops() {
@@ -27,7 +27,8 @@ func (m *member) requestStops() {
 func (m *member) forgetStoppedShards() {
 	var revoked []string
 	for id, s := range m.shards {
-		if m.isAssigned(s) || s.isBusy() {
+		isKept := m.isInAssignment(s) && !m.hasGivenUp()
+		if isKept || s.isBusy() {
 			continue
 		}
 		// The work may have ended while this heartbeat was in flight.
@@ -118,10 +119,7 @@ func (m *member) run(s *ownedShard) {
 }
 
 func (m *member) onWorkDone(s *ownedShard, err error) {
-	m.Lock()
-	s.work.stopIfLeaving()
-	wasMine := s.work.isMine() // It also ends the context if that is due, which the next check needs.
-	m.Unlock()
+	wasMine := s.work.IsMine() // It also ends the context if that is due, which the next check needs.
 	failure := err
 	if !wasMine && isInterruption(s.work.ctx, err) {
 		failure = nil

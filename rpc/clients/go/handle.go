@@ -41,14 +41,6 @@ func (h *handle) stopIfDue() {
 	}
 }
 
-// stopIfLeaving makes work that ends in a shutdown count as told to stop. It may have obeyed the
-// application's own signal before the leader has asked for its shard.
-func (h *handle) stopIfLeaving() {
-	if h.member.isLeaving() {
-		h.stop()
-	}
-}
-
 // isMine does not wait for the member to notice a pause or a shutdown, which it may do late.
 func (h *handle) isMine() bool {
 	h.stopIfDue()
@@ -155,7 +147,7 @@ func (h *handle) Finish() {
 	h.member.Lock()
 	if h.isMine() {
 		h.hasFinished = true
-		// In a shutdown, the caller may have left its loop at the application's own signal.
+		// Work that outlasts a hold may have left its loop at the application's own signal.
 		if !h.member.isLeaving() {
 			h.isFinished = true
 		}

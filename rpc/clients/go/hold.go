@@ -86,7 +86,7 @@ func (m *member) reasonAgainstHold(s *ownedShard, ownerEpoch int64) string {
 		return fmt.Sprintf("has the owner epoch %d, not %d", s.ownerEpoch, ownerEpoch)
 	case s.isFinished:
 		return "is finished"
-	case !m.isAssigned(s) || m.isLeaving():
+	case !m.isAssigned(s):
 		return "is being handed over"
 	case !s.hasLease():
 		return "is paused for lack of a lease"

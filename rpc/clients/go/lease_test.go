@@ -137,7 +137,7 @@ func TestInAHandoverTheWorkStopsAfterTheLastHold(t *testing.T) {
 		"a revocation": func(m *member) { respond(m, revocationOfA) },
 		"a shutdown": func(m *member) {
 			m.leave()
-			m.endReleaseWait()
+			m.beginHandover()
 			m.takeWakeup()
 		},
 	} {

@@ -20,7 +20,7 @@ const (
 	// The cluster gives a leaving member this long, unless it has a ReleaseTimeout.
 	defaultLeaveTimeout = time.Minute
 
-	// How long the work of a leaving member goes on while no leader asks for its shards.
+	// How long a leaving member waits for the leader to ask for its shards.
 	releaseWait = 250 * time.Millisecond
 )
 
@@ -222,8 +222,9 @@ func (m *member) warnUnlessMoving(heldAtDrain int) {
 	}
 }
 
-// beginHandover runs when the member begins to leave. The work goes on until the leader asks for
-// its shard, since only then can another member take over.
+// beginHandover runs when the member begins to leave. The work stops at once, since the signal may
+// have ended its child processes or pools. The shards stay until the leader asks for them, because
+// a release is the quickest handover.
 func (m *member) beginHandover() {
 	m.Lock()
 	defer m.Unlock()
@@ -241,7 +242,6 @@ func (m *member) endReleaseWait() {
 	m.Lock()
 	defer m.Unlock()
 	m.isWaitOver = true
-	m.requestStops()
 	m.wakeup()
 }
 

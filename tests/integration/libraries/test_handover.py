@@ -1,7 +1,6 @@
 """A graceful handover in all five workers waits for at most two entries. Select one with -k."""
 
 import threading
-import time
 
 import pytest
 
@@ -13,7 +12,6 @@ pytestmark = pytest.mark.slow
 
 # On a busy machine the worker may give up waiting for the leader, which costs more entries.
 ATTEMPTS = 5
-STEP_S = 0.05  # A counter makes several steps in this time.
 
 
 @pytest.fixture(scope="module", params=KINDS)
@@ -23,12 +21,11 @@ def counter(request):
 
 
 class Handover:
-    """Counts the log's entries from the old owner's last step to the new owner's assignment."""
+    """Counts the log's entries from the request for the release to the new owner's assignment."""
 
     def __init__(self, cluster, old, new, shard_count):
         self.cluster, self.old, self.shard_count = cluster, old, shard_count
         self.leader = cluster.wait_leader()
-        self.is_asked = False
         self.first_entry = self.last_entry = None
         self.is_over = threading.Event()
         self.forward = old.forward
@@ -37,20 +34,12 @@ class Handover:
     def entries(self):
         return Metrics(self.cluster, self.leader)("roster_log_batches_total")
 
-    def still_works(self):
-        steps = self.old.folder / "steps"
-        size = steps.stat().st_size
-        time.sleep(STEP_S)
-        return steps.stat().st_size > size
-
     def forward_for_old(self, method, path, body):
         if method == "DELETE":  # Its entry must not count.
             self.is_over.wait(1)
         response = self.forward(method, path, body)
-        if method == "PUT" and response.json.get("release") and not self.is_asked:
-            self.is_asked = True
-            if self.still_works():
-                self.first_entry = self.entries()
+        if method == "PUT" and response.json.get("release") and self.first_entry is None:
+            self.first_entry = self.entries()
         return response
 
     def forward_for_new(self, method, path, body):
@@ -62,7 +51,7 @@ class Handover:
         return response
 
     def run(self):
-        """Returns None if the work had stopped before the leader asked for it."""
+        """Returns None if the worker had left before the leader asked for its shards."""
         self.old.process.terminate()
         wait_until(self.is_over.is_set, TIMEOUT_S, "the new owner lacks shards")
         wait_until(lambda: self.old.process.poll() is not None, TIMEOUT_S, "the old owner runs")

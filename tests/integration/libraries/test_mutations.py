@@ -313,8 +313,14 @@ BUGS = [
     ("stranger", "address", "has joined", MEMBER, "Purpose.JOIN_OR_CHANGE", "Purpose.RENEW"),
     ("tokenless", "renew", "more than once", CREDENTIALS, "self.failing.add(what)", "pass"),
     ("blocked", "renew", "has exited", LOG_QUEUE, "    await_writable_streams()\n", "    pass\n"),
-    ("unasked", "leave", "asked to stop", MONITOR, "self.check_leave,", ""),
-    ("obedient", "finish", "during the shutdown", HANDLE, "self.stop_if_leaving()", "pass"),
+    (
+        "unasked",
+        "leave",
+        "steps after",
+        MEMBER,
+        "shard.revoke()\n            if not self.join",
+        "threading.Timer(1, shard.revoke).start()\n            if not self.join",
+    ),
     (
         "regained",
         "standby",

@@ -66,7 +66,7 @@ class Execution {
     if (shard.isFinished) {
       throw new NotOwnerError(`${id} is finished`);
     }
-    if (!shard.isAssigned() || this.#member.isLeaving) {
+    if (!shard.isAssigned()) {
       throw new NotOwnerError(`${id} is being handed over`);
     }
     // That call may be cleaning up what the hold would use.
@@ -104,7 +104,6 @@ class Execution {
     } catch (thrown) {
       error = toError(thrown);
     }
-    shard.stopIfLeaving(run);
     this.#recordOutcome(run, error);
 
     run.end();

@@ -25,7 +25,7 @@ const { Watchdog } = require('./watchdog');
 const MIN_TIMEOUT_MS = 1000;
 const DRAIN_WARNING_MS = 5000; // A drain in which no shard has begun to move then gets a warning.
 const DEFAULT_LEAVE_TIMEOUT_MS = 60000; // as the cluster's, for a member that sends `leaving`
-const RELEASE_WAIT_MS = 250; // how long a leaving member works on while no leader asks for its shards
+const RELEASE_WAIT_MS = 250; // how long a leaving member waits for the leader to ask for its shards
 const ABANDONED = Object.freeze({ status: 503 }); // a long poll that wakeup() has ended
 
 // It emits 'change' after a response or a pause, and 'idle' when the last work or hold has ended.
@@ -53,7 +53,7 @@ class Member extends EventEmitter {
   #isUrgent = false; // The next heartbeat must not wait.
   #maySendRelease = false; // A heartbeat for a release alone may follow the last one.
   #leavesWithShards = false;
-  #hasGivenUp = false; // It leaves, and stops its work whether or not the leader has asked for that.
+  #hasGivenUp = false; // It leaves, and no longer waits for the leader to ask for its shards.
   #hasLeaveTimedOut = false;
   #abandonLongPoll;
   #pauseTimer;
@@ -110,12 +110,6 @@ class Member extends EventEmitter {
       return 'joining';
     }
     return this.lease.permitsWork() ? 'active' : 'paused';
-  }
-
-  // The shards that this member is to keep. One that has given up keeps none, even if the cluster
-  // reserves them for its restart.
-  assignment() {
-    return this.#hasGivenUp ? {} : this.latest.shards;
   }
 
   gauges() {
@@ -248,17 +242,17 @@ class Member extends EventEmitter {
       const delayMs = Math.min(timeoutMs, MAX_TIMER_MS);
       this.#leaveTimer = setTimeout(() => this.#onLeaveTimeout(timeoutMs), delayMs).unref();
       this.#giveUp();
-      return;
+    } else {
+      // The shards stay until the leader asks for them, because a release is the quickest handover.
+      this.#releaseTimer = setTimeout(() => this.#giveUp(), RELEASE_WAIT_MS);
     }
-    // The work goes on until the leader asks for its shard, since only then can another take over.
-    this.#releaseTimer = setTimeout(() => this.#giveUp(), RELEASE_WAIT_MS);
+    this.#stopAll(); // The signal may have ended the work's child processes or pools.
     this.wakeup();
   }
 
   #giveUp() {
     clearTimeout(this.#releaseTimer);
     this.#hasGivenUp = true;
-    this.#stopAll();
     this.wakeup();
   }
 
@@ -333,8 +327,7 @@ class Member extends EventEmitter {
   // The release or the leave waits for one more repeat of a rewritten text.
   #nextBatch() {
     for (const shard of this.pending.rewritten) {
-      const isListed = this.latest.shards[shard.id]?.owner_epoch === shard.ownerEpoch;
-      if (!shard.isRunning() && (this.#isAboutToLeave() || !isListed)) {
+      if (!shard.isRunning() && (this.#isAboutToLeave() || !shard.isListed())) {
         this.pending.rewritten.delete(shard);
         this.pending.add(shard);
       }
@@ -409,7 +402,7 @@ class Member extends EventEmitter {
     if (this.isLeaving) {
       this.warmup.update({}, {}, new Set());
     } else {
-      this.warmup.update(prepare, this.assignment(), this.standby.listed);
+      this.warmup.update(prepare, this.latest.shards, this.standby.listed);
       this.#addNewShards();
       this.execution.startIdleShards();
     }
@@ -446,7 +439,7 @@ class Member extends EventEmitter {
   #stopLostShards(sentFinishes) {
     const revoked = [];
     for (const shard of this.shards.values()) {
-      if (shard.isAssigned()) {
+      if (shard.isListed() && !this.#hasGivenUp) {
         continue;
       }
       // The work may have ended while this heartbeat was in flight.
@@ -462,7 +455,7 @@ class Member extends EventEmitter {
   }
 
   #addNewShards() {
-    const assignment = this.assignment();
+    const assignment = this.latest.shards;
     const ids = Object.keys(assignment).filter((id) => !this.shards.has(id));
     for (const id of ids) {
       this.shards.set(id, new OwnedShard(this, id, assignment[id]));

@@ -35,12 +35,17 @@ class OwnedShard {
 
   // Whether the cluster still reserves the shard for this member, under this epoch.
   isCovered() {
-    const { shards, release } = this.#member.latest;
-    return shards[this.id]?.owner_epoch === this.ownerEpoch || release[this.id] === this.ownerEpoch;
+    return this.isListed() || this.#member.latest.release[this.id] === this.ownerEpoch;
   }
 
+  // Whether the last response has it in the assignment, under this epoch.
+  isListed() {
+    return this.#member.latest.shards[this.id]?.owner_epoch === this.ownerEpoch;
+  }
+
+  // A member that leaves keeps no shard, even if the cluster reserves it for a restart.
   isAssigned() {
-    return this.#member.assignment()[this.id]?.owner_epoch === this.ownerEpoch;
+    return this.isListed() && !this.#member.isLeaving;
   }
 
   // Whether the member gives the shard up once nothing runs on it.
@@ -64,14 +69,6 @@ class OwnedShard {
     }
     if (this.holds.size === 0 || this.lease.isPaused()) {
       this.work?.stop();
-    }
-  }
-
-  // Makes work that ends in a shutdown count as told to stop. It may have obeyed the application's
-  // own signal before the leader has asked for its shard.
-  stopIfLeaving(run) {
-    if (this.#member.isLeaving) {
-      run.stop();
     }
   }
 
@@ -124,8 +121,8 @@ class OwnedShard {
     }
   }
 
-  // Work that must stop leaves its loop just like work that has read everything. In a shutdown, it
-  // may have obeyed the application's own signal.
+  // Work that must stop leaves its loop just like work that has read everything. Work that outlasts
+  // a hold in a shutdown may have obeyed the application's own signal.
   finish(run) {
     const mayContinue = run.mayContinue();
     run.hasFinished ||= mayContinue;

@@ -74,7 +74,9 @@ class Handle(BaseShard):
         self.note_call()
         # With the lock, a new lease is not seen before the stop() for the pause that it ends.
         with self.member.lock:
-            self.stop_if_leaving()
+            if self.member.is_leaving:
+                # Work that outlasts a hold may have left its loop at the application's own signal.
+                self.stop()
             if self.may_run():
                 self.shard.is_finished = True
                 self.stop()
@@ -96,15 +98,6 @@ class Handle(BaseShard):
         self.shard.time_lag_ms = checked_time_lag_ms(seconds)
 
     # ---- For the library ----
-
-    def stop_if_leaving(self) -> None:
-        """Makes work that ends in a shutdown count as told to stop.
-
-        It may have obeyed the application's own signal before the leader has asked for its shard.
-        The caller holds the member's lock.
-        """
-        if self.member.is_leaving:
-            self.stop()
 
     def _last_saved(self) -> Position:
         return self.shard.position

@@ -122,7 +122,7 @@ def holdable_shard(member: Member, shard_id: str, owner_epoch: int | None) -> Ow
     if shard is None:
         raise NotOwnerError(f"{shard_id} is not assigned to this worker")
     check_owner_epoch(shard_id, shard.owner_epoch, owner_epoch)
-    if shard.is_revoked or shard.member.is_leaving:
+    if shard.is_revoked:
         raise NotOwnerError(f"{shard_id} is being handed over")
     if shard.is_finished:
         raise NotOwnerError(f"{shard_id} is finished")

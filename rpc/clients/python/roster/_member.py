@@ -41,7 +41,7 @@ MAX_BACKOFF_S = 10  # The back-off doubles with each consecutive failure of the 
 RESTART_MARGIN_S = 0.01  # A long poll ends this long after a back-off, and never before it.
 TOKEN_WAIT_S = 0.05  # If the token provider takes longer, a heartbeat uses the previous token.
 MAX_START_S = 1  # the longest time to start threads between two heartbeats
-RELEASE_WAIT_S = 0.25  # how long a leaving member works on while no leader asks for its shards
+RELEASE_WAIT_S = 0.25  # how long a leaving member waits for the leader to ask for its shards
 DEFAULT_SHUTDOWN_MS = 60000  # as the cluster allows a worker that has sent `leaving`
 
 DENIED = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.MISDIRECTED_REQUEST)
@@ -293,32 +293,32 @@ class Member:
                 self.leave()
 
     def leave(self) -> None:
-        """The work goes on until the leader asks for its shard, or the monitor gives up."""
+        """Stops the work at once, since the signal may have ended its child processes or pools.
+
+        The shards stay until the leader asks for them, because a release is the quickest handover.
+        """
         with self.lock:
             if not self.is_leaving:
                 self.leaving_since = now()
             self.is_leaving = True
+            for shard in self.shards.values():
+                shard.revoke()
             if not self.join_cancelled.done():
                 self.join_cancelled.set_result(None)
             self.warmup.update(announced={}, assigned={}, listed=())
-            self.wakeup()
             if self.config.restart_timeout_ms:  # It sends no `leaving`, so no leader will ask.
-                self.revoke_all()
+                self.has_given_up = True
+            self.wakeup()
 
     def has_waited_for_release(self) -> bool:
         is_waiting = self.is_leaving and not self.has_given_up
         return is_waiting and now() >= self.leaving_since + RELEASE_WAIT_S
 
     def give_up(self) -> None:
-        """Leaves, and stops all work at once."""
+        """Leaves without waiting for the leader to ask for the shards."""
         with self.lock:
             self.leave()
-            self.revoke_all()
-
-    def revoke_all(self) -> None:
-        self.has_given_up = True
-        for shard in self.shards.values():
-            shard.revoke()
+            self.has_given_up = True
 
     # ---- Heartbeats ----
 
@@ -660,7 +660,6 @@ class Member:
 
     def note_end(self, handle: Handle, error: BaseException | None) -> None:
         shard = handle.shard
-        handle.stop_if_leaving()
         was_told_to_stop = not handle.may_run()  # also by its own finish
         handle.stop()
         shard.work = None

@@ -53,7 +53,7 @@ class OwnedShard:
 
     def may_start(self) -> bool:
         """Whether a call of the work or a hold may begin."""
-        if self.is_revoked or self.is_finished or self.member.is_leaving:
+        if self.is_revoked or self.is_finished:
             return False
         return self.lease.permits_work()
 

@@ -34,7 +34,7 @@ final class Member {
   private static final int MONITOR_INTERVAL_MS = 50;
   private static final int MIN_RESPONSE_TIMEOUT_MS = 1000;
 
-  /** How long the work of a leaving member goes on while no leader asks for its shards. */
+  /** How long a leaving member waits for the leader to ask for its shards. */
   private static final int RELEASE_WAIT_MS = 250;
 
   /** The outcome of a long poll that wakeup() has ended. */
@@ -306,7 +306,9 @@ final class Member {
   }
 
   /**
-   * The work goes on until the leader asks for its shard, since only then can another take over.
+   * Stops the work at once, since the signal or another shutdown hook may have ended its child
+   * processes or pools. The shards stay until the leader asks for them, because a release is the
+   * quickest handover.
    */
   private synchronized void leave() {
     if (isLeaving) {
@@ -314,6 +316,7 @@ final class Member {
     }
     isLeaving = true;
     leavesWithShards = !shards.isEmpty();
+    shards.values().forEach(OwnedShard::drop);
     giveUpAtMs = Clock.nowMs() + RELEASE_WAIT_MS;
     // Such a worker never sends "leaving", so no leader asks it, and no timeout of the cluster
     // would end hung work.
@@ -327,9 +330,7 @@ final class Member {
 
   private synchronized void giveUp() {
     hasGivenUp = true;
-    shards.values().forEach(OwnedShard::drop);
     wakeup();
-    notifyAll();
   }
 
   private synchronized void stopAllWork() throws InterruptedException {

@@ -110,7 +110,7 @@ final class OwnedShard {
     if (isFinished) {
       return Optional.of("it is finished");
     }
-    if (isDropped || member.isLeaving()) {
+    if (isDropped) {
       return Optional.of("it is being handed over");
     }
     if (!lease.permitsWork()) {

@@ -31,16 +31,6 @@ abstract class ShardHandle implements Shard {
   /** Finishes the shard, unless it is too late for that. The caller holds the member's lock. */
   abstract void finishIfRunning();
 
-  /**
-   * Makes work that ends in a shutdown count as told to stop. It may have obeyed the application's
-   * own signal before the leader has asked for its shard.
-   */
-  void stopIfLeaving() {
-    if (member.isLeaving()) {
-      stop.raise();
-    }
-  }
-
   @Override
   public String id() {
     return shard.id;
@@ -126,7 +116,10 @@ abstract class ShardHandle implements Shard {
   public void finish() {
     activity.called();
     synchronized (member) {
-      stopIfLeaving();
+      if (member.isLeaving()) {
+        // Work that outlasts a hold may have left its loop at the application's own signal.
+        stop.raise();
+      }
       finishIfRunning();
       if (shard.isFinished) {
         return;

@@ -106,7 +106,6 @@ final class ShardWork extends ShardHandle {
   private void ended(Throwable failure, boolean isLost) {
     thread = null;
     member.deadlines.update(shard);
-    stopIfLeaving();
 
     // How work ends after it was told to stop says nothing about the worker's readiness.
     boolean wasStopped = stop.isRaised() && !hasFinished;
