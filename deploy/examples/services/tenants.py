@@ -3,22 +3,40 @@
 Usage: tenants.py NAME RACK CAPACITY [LABEL...]
 """
 
+import dataclasses
 import sys
+from pathlib import Path
 
 import roster
 
-type State = dict[str, int]
+
+def bookings(tenant: str) -> list[int]:
+    """Stands in for a log of changes. Each line of the file books that many seats."""
+    return [int(line) for line in Path(f"{tenant}.txt").read_text().splitlines()]
+
+
+@dataclasses.dataclass
+class State:
+    offset: int = 0  # It contains the bookings before this one.
+    seats: int = 0
+
+    def apply(self, booking: int) -> None:
+        self.seats += booking
+        self.offset += 1
+
+    def catch_up(self, tenant: str, offset: int) -> None:
+        for booking in bookings(tenant)[self.offset : offset]:
+            self.apply(booking)
+
 
 prepared: dict[str, State] = {}  # copies of shards that run elsewhere
 states: dict[tuple[str, int], State] = {}  # by shard and owner epoch
 
 
-def load(shard: roster.Shard | roster.IncomingShard) -> State:
-    return {"offset": shard.offset}  # stands for minutes of reading
-
-
 def prepare(shard: roster.IncomingShard) -> None:
-    prepared[shard.id] = load(shard)  # a refresh replaces the old copy
+    state = State()
+    state.catch_up(shard.name, shard.offset)  # stands for minutes of reading
+    prepared[shard.id] = state  # a refresh replaces the old copy
 
 
 def discard(shard: roster.IncomingShard) -> None:
@@ -31,9 +49,18 @@ def work(shard: roster.Shard) -> None:
         state = prepared.pop(shard.id, None)
         with open("starts.txt", "a") as starts:
             print("warm" if state else "cold", file=starts)
-        states[key] = state or load(shard)
-    while shard.sleep(60):
-        pass
+        states[key] = state or State()
+    state = states[key]
+    state.catch_up(shard.name, shard.offset)  # a copy can be minutes old
+
+    while shard.is_mine():
+        if new := bookings(shard.name)[shard.offset :]:
+            for booking in new:
+                state.apply(booking)
+            shard.save(shard.offset + len(new))
+            shard.flush()
+            Path(f"{shard.name}.seats").write_text(f"{state.seats}\n")
+        shard.sleep(0.2)
 
 
 def unload(shard_id: str, owner_epoch: int) -> None:

@@ -58,9 +58,11 @@ RULES = {
     "drain": "To drain, say `draining` and keep working. Leave after `drained`, at a deadline, "
     "or when the lease has expired.",
     "prepare": "Load each shard of `prepare`, then name it in `ready`, also after an error. Start "
-    "its work only after that. Discard it if it is neither in `prepare` nor assigned.",
+    "its work only after that, and report failures if it has waited five seconds. Discard it if it "
+    "is neither in `prepare` nor assigned.",
     "standby": "Keep a copy of each listed shard, and report changes in `standby_ready`. Retry "
-    "and refresh its load, for which no work waits. Hand the copy to the work, or discard it once.",
+    "and refresh its load, beside which no work starts. Hand the copy to the work, or discard it "
+    "once.",
     "watchdog": "Another process kills a worker that still works on a shard when that shard's "
     "lease ends, and no other. It sends DELETE with the cause when the worker is gone.",
     "children": "After a crash or a kill, the processes that the work has started end before the "

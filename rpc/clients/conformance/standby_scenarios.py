@@ -1,15 +1,19 @@
 """The scenarios of the rule "standby". The proxy plays the node's part, and lists any shards."""
 
 import json
+import math
 import threading
+import time
 from collections.abc import Iterable
 
 from harness import GROUP, TOPIC, Harness, Worker
-from proxy import Request, Response
+from proxy import MAX_WAIT_MS, Request, Response
 from rules import Violation
 from scenarios import PAUSED_LEASE_MS, ROUNDS, no_leader, scenario
 
 MANY = 200  # more than a client may load at once
+MAX_WAIT_S = 5  # of the work for a load, after which the shard counts as failing
+FAILURES_TO_MOVE = 3
 
 
 def ids(names: Iterable[str]) -> list[str]:
@@ -24,6 +28,7 @@ class ListingNode:
         self.ready: dict[str, bool] = {}
         self.announced: list[str] = []
         self.offsets: dict[str, int] = {}
+        self.owner_epochs: dict[str, int] = {}  # the latest that the worker was assigned
         self.loses_report = False
         self.valid_ms = 0  # 0: the node's own
 
@@ -54,6 +59,8 @@ class ListingNode:
         call.content = json.dumps(content)
         response: Response = call.forward()
 
+        for shard, entry in response.body.get("shards", {}).items():
+            self.owner_epochs[shard] = entry["owner_epoch"]
         standby = self.standby
         if heartbeat.get("standby_version") != standby.get("version"):
             response.body["standby"] = standby
@@ -90,6 +97,21 @@ class Scene:
         count = len(self.worker.ownerships())
         self.harness.call("PUT", f"/v1/topics/{TOPIC}/shards/{name}")
         self.worker.await_shards(count + 1, "standby")
+
+    def assign_during_load(self, name: str) -> None:
+        self.harness.call("PUT", f"/v1/topics/{TOPIC}/shards/{name}")
+        self.check_that_work_waits(name)
+
+    def check_that_work_waits(self, name: str, after_epoch: int = 0) -> None:
+        shard, epochs = f"{TOPIC}/{name}", self.node.owner_epochs
+        self.harness.wait(lambda: epochs.get(shard, 0) > after_epoch, "standby", f"A gets {name}")
+        self.worker.await_heartbeats(ROUNDS, "standby")
+        if shard in self.harness.checker.latest:
+            raise Violation("standby", f"A works on {name} while it still loads it.")
+
+    def failures(self, name: str) -> list[dict]:
+        shard = f"{TOPIC}/{name}"
+        return [reports[shard] for reports in self.worker.sent("failures") if shard in reports]
 
 
 @scenario
@@ -134,7 +156,7 @@ def standby(harness: Harness) -> None:
 
 @scenario
 def reload(harness: Harness) -> None:
-    """A failed load is retried, and a copy is refreshed. The work waits for neither."""
+    """A failed load is retried, and a copy is refreshed. No work starts beside a load."""
     scene = Scene(harness)
     node, a = scene.node, scene.worker
     failing, hanging = harness.folder / "fail", harness.folder / "hang"
@@ -154,49 +176,73 @@ def reload(harness: Harness) -> None:
     harness.wait(lambda: "hanging" in scene.calls("erin"), "standby", "A refreshes again")
     scene.await_calls("grace", "prepare", "hanging")
     scene.await_ready(erin=True, grace=False)
-    scene.assign("erin")
-    scene.assign("grace")
+    is_killed = harness.is_supervisor and not harness.has_one_process
+    for name in "erin", "grace":
+        if is_killed:
+            scene.assign(name)
+        else:
+            scene.assign_during_load(name)
     hanging.unlink()
-    if not harness.is_supervisor:
-        harness.wait(lambda: "loaded" in scene.calls("grace"), "standby", "the late load ends")
-    scene.assign("heidi")  # This gives A the time for a discard.
-    if "discard" in scene.calls("erin") + scene.calls("grace"):
-        raise Violation("standby", "A has discarded the copy of a shard that it runs.")
+    a.await_shards(7, "standby")
 
     a.stop()
-    # A supervisor kills a load, which then has no late result.
-    late = [] if harness.is_supervisor else ["loaded", "discard"]
-    scene.await_calls("grace", "prepare", "hanging", *late)
-    if scene.calls("erin").count("discard") != late.count("discard"):
-        raise Violation("standby", f"The calls for erin are {scene.calls('erin')}.")
+    scene.await_calls("grace", "prepare", "hanging", *([] if is_killed else ["loaded"]))
+    if "discard" in scene.calls("erin"):
+        raise Violation("standby", "A has discarded a copy that its work has got.")
 
 
 @scenario
 def regained(harness: Harness) -> None:
-    """A shard returns under a new epoch in one response. Its late load is discarded then."""
-    harness.need_library("a load that outlasts its cancellation")
+    """A shard comes, leaves and returns during a load that is no longer wanted. Its work waits."""
+    harness.need_shared_process("load that outlasts its cancellation")
     scene = Scene(harness)
-    hanging, shard = harness.folder / "hang", f"{TOPIC}/erin"
+    hanging = harness.folder / "hang"
     hanging.touch()
     scene.node.send(["erin"])
     scene.await_calls("erin", "prepare", "hanging")
-    scene.assign("erin")
-    hanging.unlink()
-    scene.await_calls("erin", "prepare", "hanging", "loaded")
     scene.node.send([])
-    old_epoch = harness.checker.latest[shard].epoch
+    scene.worker.await_heartbeats(ROUNDS, "standby")
+    scene.assign_during_load("erin")
 
-    def lose_until_regained(call: Request) -> Response | None:
-        response = scene.node(call)
-        if response and shard in call.field("released"):
-            entry = response.body.get("shards", {}).get(shard, {})
-            return response if entry.get("owner_epoch", 0) > old_epoch else None
-        return response
-
-    scene.worker.proxy.intercept = lose_until_regained
+    old_epoch = scene.node.owner_epochs[f"{TOPIC}/erin"]
     seek = {"offsets": [{"topic": TOPIC, "name": "erin", "offset": 0}]}
     harness.call("POST", f"/v1/groups/{GROUP}/seek", seek, "admin")
-    scene.await_calls("erin", "prepare", "hanging", "loaded", "discard")
+    scene.check_that_work_waits("erin", after_epoch=old_epoch)
+    hanging.unlink()
+    scene.worker.await_shards(5, "standby")
+    if scene.calls("erin") != ["prepare", "hanging", "loaded", "discard"]:
+        raise Violation("standby", f"The work on erin has begun after {scene.calls('erin')}.")
+
+
+@scenario
+def stuck(harness: Harness) -> None:
+    """A cancelled load hangs. Its shard counts as failing until the load has ended."""
+    harness.need_shared_process("load that outlasts its cancellation")
+    scene = Scene(harness)
+    hanging = harness.folder / "hang"
+    hanging.touch()
+    scene.node.send(["erin"])
+    scene.await_calls("erin", "prepare", "hanging")
+    assigned_at = time.monotonic()
+    scene.assign_during_load("erin")
+
+    harness.wait(lambda: scene.failures("erin"), "prepare", "A reports that erin fails")
+    first = scene.failures("erin")[0]
+    if time.monotonic() < assigned_at + MAX_WAIT_S:
+        raise Violation("prepare", f"A has not waited {MAX_WAIT_S} s for the load.")
+    if first["count"] < FAILURES_TO_MOVE or "until prepare returns" not in first["last_error"]:
+        raise Violation("prepare", f"The first report is {first}.")
+
+    def count() -> int:
+        return scene.failures("erin")[-1]["count"]
+
+    harness.wait(lambda: count() > first["count"], "prepare", "A counts another failure")
+    heartbeats = [each for each in scene.worker.members()[0].heartbeats if each.get("failures")]
+    if not any(each.get("wait_ms", math.inf) > MAX_WAIT_MS for each in heartbeats):
+        raise Violation("poll", "A sends no long poll while its work waits.")
+    hanging.unlink()
+    scene.worker.await_shards(5, "prepare")
+    harness.wait(lambda: count() == 0, "prepare", "A reports the end of the failures")
 
 
 @scenario

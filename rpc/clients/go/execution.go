@@ -80,7 +80,7 @@ func (m *member) startIfIdle(s *ownedShard) {
 	if !isIdle || !isOwned {
 		return
 	}
-	if !m.claimWarmup(s.id) {
+	if !m.claimWarmup(s) {
 		return
 	}
 	if m.Work == nil {

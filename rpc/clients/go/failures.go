@@ -13,6 +13,8 @@ const (
 	maxBackoff    = 10 * time.Second
 	maxErrorBytes = 512
 	maxFailures   = 100 // per heartbeat, to bound its size
+
+	failuresToMove = 3 // The cluster moves a shard at this count.
 )
 
 // A call of the work ends a run of failures once it has lasted this long.
@@ -116,6 +118,13 @@ func (f *failures) finishRejected(err error) time.Duration {
 	f.count = max(f.count, f.rejectedFinishes)
 	f.rejectedFinishes++
 	return f.ended(err)
+}
+
+// blocked records that the work cannot start, with a count that moves the shard.
+func (f *failures) blocked(err error) {
+	f.startedAt = never
+	f.count = max(f.count, failuresToMove-1)
+	f.ended(err)
 }
 
 // report returns the shard's entry for the heartbeat with the number seq.

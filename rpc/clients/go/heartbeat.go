@@ -40,7 +40,7 @@ func (m *member) heartbeat() outcome {
 	// Of the time until work must stop, the long poll takes a quarter, and so does its timeout.
 	// An outage can begin two polls into a lease, so longer ones would let a short one pause work.
 	left := clamp(0, m.lease.stopAt-sentAt, 4*maxWait)
-	wait := clamp(0, m.leaveDeadline-sentAt, left/4)
+	wait := clamp(0, min(m.leaveDeadline, m.warmupDueAt)-sentAt, left/4)
 	timeout := clamp(minHeartbeatTimeout, left/4, maxWait/2)
 	if left == 0 {
 		timeout = requestTimeout

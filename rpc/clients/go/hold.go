@@ -90,7 +90,7 @@ func (m *member) reasonAgainstHold(s *ownedShard, ownerEpoch int64) string {
 		return "is being handed over"
 	case !s.hasLease():
 		return "is paused for lack of a lease"
-	case m.hasUnclaimedWarmup(s.id):
+	case m.warmups[s.id] != nil:
 		return "is still being prepared"
 	case s.isWorking && !s.work.isMine():
 		return "was paused, and its work has not stopped yet" // It may be cleaning up.

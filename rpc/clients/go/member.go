@@ -63,6 +63,8 @@ type member struct {
 	warmups map[string]*warmup
 	standby standby
 
+	warmupDueAt time.Duration // when a response is needed, since only that acts on a timeout
+
 	stopGrace  time.Duration // how long work may take to stop without a warning
 	overdue    atomic.Int32  // how many shards are past that
 	profiledAt time.Time
@@ -82,6 +84,7 @@ func newMember(ctx context.Context, w *Worker, client *Client, hasJoined bool) *
 		lease:         newLease(0, 0),
 		busyLeases:    map[*lease]struct{}{},
 		leaveDeadline: never,
+		warmupDueAt: never,
 		warmups:       map[string]*warmup{},
 	}
 	m.changed.L = m

@@ -1,13 +1,14 @@
 package roster
 
 // Runs Prepare for warm-ups and standbys, and Discard for copies that the work does not get.
-// A shard's Prepare and Discard never overlap. Nor do they overlap with its Work, except for a
-// standby's load that the Work has cancelled. Its result is discarded when the shard has left.
+// A shard's Prepare, Discard and Work never overlap. Even a cancelled load could otherwise replace
+// what the Work has written.
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"time"
@@ -16,6 +17,9 @@ import (
 const (
 	defaultPrepareTimeout = time.Minute
 	closeWarningDelay     = 2 * time.Second
+
+	// Each wait of this length for Prepare or Discard is a failure of the shard.
+	maxCopyWait = 5 * time.Second
 )
 
 // IncomingShard may move here. Another worker still owns it, so only read.
@@ -64,22 +68,16 @@ type warmup struct {
 
 	isLoaded  bool // Some load has succeeded.
 	isReady   bool // A load has ended since the move was announced.
-	isAwaited bool // The work must wait for the end of this load.
 	isDropped bool
-	isClaimed bool // The work has begun without waiting for this load.
 }
 
 func (w *warmup) isReadyForMove() bool { return !w.isDropped && (w.isReady || w.isLoaded) }
 
 // updateWarmups drops the copies that are no longer wanted, and loads the announced shards.
 func (m *member) updateWarmups() {
+	m.warmupDueAt = never
 	for id, w := range m.warmups {
-		if !w.isClaimed {
-			m.updateWarmup(id, w)
-		} else if m.shards[id] == nil {
-			w.isClaimed = false // The work has ended, so Discard can no longer take anything from it.
-			m.dropWarmup(w)
-		}
+		m.updateWarmup(id, w)
 	}
 	if m.isLeaving() {
 		return
@@ -108,12 +106,9 @@ func (m *member) updateWarmup(id string, w *warmup) {
 	case m.isLeaving() || !isWanted:
 		m.dropWarmup(w)
 	case isComing && position.Offset < w.offset:
-		w.isAwaited = true // The group was rewound, so the work must not find it.
-		m.dropWarmup(w)
+		m.dropWarmup(w) // The group was rewound, so the work must not find it.
 	case isAssigned:
 		w.endPending()
-	case !isComing && !w.isDropped:
-		w.isAwaited = false // A cancelled move's load goes on as a standby's.
 	}
 }
 
@@ -133,14 +128,9 @@ func (m *member) reportWarmups(body *heartbeatRequest) {
 	}
 }
 
-func (m *member) hasUnclaimedWarmup(id string) bool {
-	w := m.warmups[id]
-	return w != nil && !w.isClaimed
-}
-
 // awaitedCall names the function that keeps an assigned shard from starting, if any does.
 func (m *member) awaitedCall(id string) string {
-	if !m.hasUnclaimedWarmup(id) {
+	if m.warmups[id] == nil {
 		return ""
 	}
 	switch m.warmups[id].phase {
@@ -154,27 +144,39 @@ func (m *member) awaitedCall(id string) string {
 }
 
 // claimWarmup passes what was prepared to the work. It returns false if the work must wait.
-func (m *member) claimWarmup(id string) bool {
-	if !m.hasUnclaimedWarmup(id) {
-		return true
-	}
-	switch w := m.warmups[id]; {
-	case w.phase == idle:
-		delete(m.warmups, id)
-	case w.phase == loading && !w.isAwaited:
-		w.isClaimed = true
-		m.dropWarmup(w)
-	default:
+func (m *member) claimWarmup(s *ownedShard) bool {
+	if call := m.awaitedCall(s.id); call != "" {
+		m.noteWait(s, call)
 		return false
 	}
+	delete(m.warmups, s.id)
+	if s.blockedAt != 0 {
+		s.blockedAt = 0
+		s.failures.reset()
+	}
 	return true
+}
+
+// noteWait lets the shard move on, since a load may hang on the frozen former owner.
+func (m *member) noteWait(s *ownedShard, call string) {
+	if now() >= max(s.assignedAt, s.blockedAt)+maxCopyWait {
+		err := fmt.Errorf("the work cannot start until %s returns", call)
+		if s.blockedAt == 0 {
+			m.log.Warn("the shard counts as failing", "shard", s.id, "error", err)
+		}
+		s.blockedAt = now()
+		m.counters.failures.Add(1)
+		m.setLastError(err)
+		s.failures.blocked(err)
+		m.wakeup()
+	}
+	m.warmupDueAt = min(m.warmupDueAt, max(s.assignedAt, s.blockedAt)+maxCopyWait)
 }
 
 func (m *member) closeWarmups() {
 	m.Lock()
 	defer m.Unlock()
 	for _, w := range m.warmups {
-		w.isClaimed = false
 		m.dropWarmup(w)
 	}
 	warning := time.AfterFunc(closeWarningDelay, m.warnOfOpenWarmups)
@@ -205,7 +207,6 @@ func (m *member) startLoad(shard IncomingShard, isWarmup bool) {
 	w.shard, w.endPending = shard, endPending
 	w.phase, w.changedAt = loading, now()
 	w.offset = max(w.offset, shard.Offset)
-	w.isAwaited = isWarmup
 
 	go func() {
 		err := isolate(func() error { return m.Prepare(pending, shard) })
@@ -230,9 +231,7 @@ func (m *member) endLoad(pending context.Context, w *warmup, err error) {
 		w.offset = w.shard.Offset
 	}
 
-	if w.isClaimed && err != nil {
-		m.forgetWarmup(w) // There is no late result, and the earlier one is the work's.
-	} else if w.isDropped && !w.isClaimed {
+	if w.isDropped {
 		m.dropWarmup(w)
 	}
 	m.wakeup()
@@ -251,12 +250,8 @@ func (m *member) dropWarmup(w *warmup) {
 		}
 		m.Lock()
 		defer m.Unlock()
-		m.forgetWarmup(w)
+		delete(m.warmups, w.shard.ID)
+		m.wakeup()
+		m.changed.Broadcast()
 	}()
-}
-
-func (m *member) forgetWarmup(w *warmup) {
-	delete(m.warmups, w.shard.ID)
-	m.wakeup()
-	m.changed.Broadcast()
 }

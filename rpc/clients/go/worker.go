@@ -84,8 +84,8 @@ type Worker struct {
 	// or holds. A shard without a live owner is assigned without Prepare.
 	//
 	// In a group with standbys, it also loads copies of other workers' shards. It is then called
-	// again after an error, and to replace a copy with a newer one. The work does not wait for such
-	// a call. Its context ends, and if it still returns nil, Discard follows after the work.
+	// again after an error, and to replace a copy with a newer one. At a takeover its context ends,
+	// and the work waits for it. After five seconds the shard counts as failing, so that it can move.
 	Prepare func(context.Context, IncomingShard) error
 
 	// Discard follows the last Prepare if the work does not get its result.

@@ -132,6 +132,29 @@ def test_a_failing_load_does_not_delay_the_takeover(group):
     wait_until(lambda: "a" in standbys["a"].worked_on(), TIMEOUT_S, "the takeover waits")
 
 
+def test_a_shard_moves_on_from_a_standby_whose_refresh_hangs(group, counter):
+    if str(counter[0]).endswith("work_counter"):
+        pytest.skip("rosterctl work kills such a load")
+    workers = group.start_one_owner_for_each(1, "a", "b", "c")
+    group.set(standbys=1, standby_refresh_ms=200)
+    heir = group.await_copies(a=True, b=True, c=True)["a"]
+    for worker in workers:
+        (worker.folder / "steps").write_text("")
+    [owner] = wait_until(
+        lambda: [each for each in workers if "a" in each.worked_on()], TIMEOUT_S, "nobody works"
+    )
+    [third] = set(workers) - {owner, heir}
+    (heir.folder / "hang").touch()
+    try:
+        wait_until(lambda: "hanging" in heir.calls("a"), TIMEOUT_S, "no refresh")
+        owner.process.kill()
+        wait_until(lambda: "a" in third.worked_on(), TIMEOUT_S, "the shard does not move on")
+        assert "a" not in heir.worked_on()
+        assert any("jobs/a" in each.get("failures", ()) for each in heir.heartbeats)
+    finally:
+        (heir.folder / "hang").unlink()
+
+
 def test_a_sync_carries_requirements(group, counter):
     if str(counter[0]).endswith("work_counter"):
         pytest.skip("rosterctl work has no sync")

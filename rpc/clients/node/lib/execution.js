@@ -25,7 +25,7 @@ class Execution {
       if (!isIdle || shard.isOutgoing() || !shard.lease.permitsWork()) {
         continue;
       }
-      const isPrepared = warmup.claim(shard.id);
+      const isPrepared = warmup.claim(shard);
       if (isPrepared && options.work) {
         this.#work(shard);
       }
@@ -37,7 +37,7 @@ class Execution {
     const shard = this.#member.shards.get(id);
     checkOwner(id, shard, ownerEpoch);
     this.#checkAvailable(shard);
-    const isPrepared = this.#member.warmup.claim(id);
+    const isPrepared = this.#member.warmup.claim(shard);
     if (!isPrepared) {
       throw new NotOwnerError(`${id} is still being prepared`);
     }

@@ -9,6 +9,7 @@ const MAX_BACKOFF_MS = 10000;
 const RECOVERY_MS = 60000; // Work that runs for this long counts as a success.
 const PROGRESS_MS = 5000; // This is long enough for work that has saved a higher offset.
 const MAX_ERROR_LENGTH = 512;
+const COUNT_TO_MOVE = 3; // The cluster moves a shard at this count.
 
 // Includes the chain of causes: the message of fetch(), for example, is only "fetch failed".
 function describe(error) {
@@ -52,7 +53,7 @@ class Failures {
     // A finish may still be rejected, and repeated rejections must add up.
     const hasSucceeded = error === undefined && !isFinished;
     if (hasSucceeded || this.hasRecovered()) {
-      this.#reset();
+      this.reset();
     }
     this.#startedAt = Infinity;
     if (error === undefined) {
@@ -66,10 +67,16 @@ class Failures {
     return Math.min(BACKOFF_MS * 2 ** (count - 1), MAX_BACKOFF_MS);
   }
 
+  // Records that the work cannot start, with a count that moves the shard.
+  blocked(error) {
+    this.ended(error);
+    this.#report.count = Math.max(this.#report.count, COUNT_TO_MOVE);
+  }
+
   // Returns what the next heartbeat reports, if anything.
   report(hasRoom) {
     if (this.#report && this.hasRecovered()) {
-      this.#reset();
+      this.reset();
     }
     this.#sent = hasRoom ? this.#report : undefined;
     return this.#sent;
@@ -81,7 +88,7 @@ class Failures {
     }
   }
 
-  #reset() {
+  reset() {
     if (this.#report) {
       this.#report = { count: 0, last_error: '' };
     }

@@ -365,8 +365,8 @@ export interface WorkerOptions {
    * overlaps with the shard's work or holds. A shard without a live owner is assigned without it.
    *
    * In a group with standbys, it also loads copies of other workers' shards. It is then called
-   * again after an error, and to replace a copy with a newer one. The work does not wait for such
-   * a call. Its signal is aborted, and if it still resolves, `discard` follows after the work.
+   * again after an error, and to replace a copy with a newer one. At a takeover its signal is
+   * aborted, and the work waits for it. After 5 s the shard counts as failing, so that it can move.
    */
   prepare?: ((shard: IncomingShard) => unknown) | undefined;
   /** Follows the last `prepare` if the work does not get its result. Both are awaited. */

@@ -341,7 +341,8 @@ class Member extends EventEmitter {
     const sentAt = now();
     const leftMs = Math.min(Math.max(this.lease.stopAt - sentAt, 0), 4 * MAX_WAIT_MS);
     const mayWait = !this.#isUrgent && !batch.isPartial;
-    const waitMs = mayWait ? Math.floor(leftMs / 4) : 0;
+    const dueInMs = Math.max(Math.ceil(this.warmup.dueAt - sentAt), 0);
+    const waitMs = mayWait ? Math.min(Math.floor(leftMs / 4), dueInMs) : 0;
     const responseMs = Math.min(Math.max(leftMs / 4, MIN_TIMEOUT_MS), MAX_WAIT_MS / 2);
     const timeoutMs = leftMs > 0 ? responseMs : TIMEOUT_MS;
     const body = buildHeartbeat(this, batch.offsets, waitMs);

@@ -19,6 +19,7 @@ class OwnedShard {
   failures = new Failures();
   assignedAt = now();
   hasLoggedWait = false; // for a call of `prepare` or `discard`
+  blockedAt; // when that wait last counted as a failure
   restartAt = 0;
   isFinished = false;
   load;

@@ -1,8 +1,7 @@
 'use strict';
 // Runs `prepare` for warm-ups and standbys, and `discard` for copies that the work does not get.
-// A shard's prepare and discard never overlap. Nor do they overlap with its work or its holds,
-// except for a standby's load that the work has cancelled. Its result is discarded when the shard
-// has left.
+// A shard's prepare, discard and work never overlap. Even a cancelled load could otherwise replace
+// what the work or a hold has written.
 
 const { toError } = require('./errors');
 const { shardFields, summarize } = require('./events');
@@ -10,6 +9,7 @@ const { now } = require('./time');
 
 const LOG_INTERVAL_MS = 10000; // between two errors of a standby's loads
 const CLOSE_WARNING_MS = 2000;
+const MAX_WAIT_MS = 5000; // Each wait of this length for `prepare` or `discard` is a failure.
 
 // What the calls of `prepare` have left for one shard. Each replaces that of the one before.
 class Copy {
@@ -23,9 +23,7 @@ class Copy {
   spread = 1 - Math.random() / 10; // Copies that were loaded together are refreshed apart.
   isLoaded = false; // Some load has succeeded.
   isReady = false; // A load has ended since the move was announced.
-  isAwaited = false; // The work must wait for the end of this load.
   isDropped = false;
-  isClaimed = false; // The work has begun without waiting for this load.
 
   isReadyForMove() {
     return !this.isDropped && (this.isReady || this.isLoaded);
@@ -35,6 +33,7 @@ class Copy {
 exports.Warmup = class Warmup {
   copies = new Map();
   announced = {};
+  dueAt = Infinity; // when a response is needed, since only that acts on a timeout
   #member;
   #quietUntil = 0;
 
@@ -45,25 +44,16 @@ exports.Warmup = class Warmup {
   // Drops the copies that are no longer wanted, and loads the announced shards.
   update(announced, assigned, listed) {
     this.announced = announced;
+    this.dueAt = Infinity;
     for (const [id, copy] of this.copies) {
       copy.isReady &&= id in announced;
       const entry = assigned[id] ?? announced[id];
-      if (copy.isClaimed) {
-        if (!this.#member.shards.has(id)) {
-          copy.isClaimed = false; // The work has ended, so discard can take nothing from it.
-          this.#drop(copy);
-        }
-        continue;
-      }
       if (!entry) {
         if (!listed.has(id)) {
           this.#drop(copy);
-        } else if (!copy.isDropped) {
-          copy.isAwaited = false; // A cancelled move's load goes on as a standby's.
         }
       } else if ((entry.offset ?? 0) < copy.offset) {
-        copy.isAwaited = true; // The group was rewound, so the work must not find it.
-        this.#drop(copy);
+        this.#drop(copy); // The group was rewound, so the work must not find it.
       } else if (id in assigned) {
         copy.pending.abort();
       }
@@ -86,33 +76,45 @@ exports.Warmup = class Warmup {
   // Names the function that keeps an assigned shard from starting, if any does.
   awaitedCall(id) {
     const copy = this.copies.get(id);
-    if (!copy || copy.isClaimed || copy.phase === 'idle') {
+    if (!copy || copy.phase === 'idle') {
       return undefined;
     }
     return copy.phase === 'loading' ? 'prepare' : 'discard';
   }
 
   // Passes what was prepared to the work and the holds. Returns false if they must wait.
-  claim(id) {
-    const copy = this.copies.get(id);
-    if (!copy || copy.isClaimed) {
-      return true;
-    }
-    if (copy.phase === 'idle') {
-      this.copies.delete(id);
-    } else if (copy.phase === 'loading' && !copy.isAwaited) {
-      copy.isClaimed = true;
-      this.#drop(copy);
-    } else {
+  claim(shard) {
+    const call = this.awaitedCall(shard.id);
+    if (call) {
+      this.#noteWait(shard, call);
       return false;
+    }
+    this.copies.delete(shard.id);
+    if (shard.blockedAt !== undefined) {
+      shard.blockedAt = undefined;
+      shard.failures.reset();
     }
     return true;
   }
 
-  async close() {
-    for (const copy of this.copies.values()) {
-      copy.isClaimed = false;
+  // A load may hang on the frozen former owner. Failures let the shard move on.
+  #noteWait(shard, call) {
+    const { events } = this.#member;
+    const endOfWait = () => (shard.blockedAt ?? shard.assignedAt) + MAX_WAIT_MS;
+    if (now() >= endOfWait()) {
+      const error = new Error(`the work cannot start until ${call} returns`);
+      if (shard.blockedAt === undefined) {
+        events.reportError({ shard: shard.id, err: error }, `${shard.id} counts as failing`);
+      }
+      shard.blockedAt = now();
+      events.counters.failureCount++;
+      shard.failures.blocked(error);
+      this.#member.wakeup();
     }
+    this.dueAt = Math.min(this.dueAt, endOfWait());
+  }
+
+  async close() {
     this.update({}, {}, new Set());
     const warning = setTimeout(() => this.#warnOfOpenCopies(), CLOSE_WARNING_MS);
     while (this.copies.size > 0) {
@@ -147,7 +149,6 @@ exports.Warmup = class Warmup {
     copy.phase = 'loading';
     copy.changedAt = now();
     copy.offset = Math.max(copy.offset, offset);
-    copy.isAwaited = isWarmup;
     this.copies.set(id, copy);
     copy.settled = this.#prepare(copy.shard, isWarmup).then((ok) => this.#endLoad(copy, ok));
   }
@@ -187,9 +188,7 @@ exports.Warmup = class Warmup {
       copy.failures++; // A cancelled load may have returned early.
     }
 
-    if (copy.isClaimed && !hasSucceeded) {
-      this.copies.delete(copy.shard.id); // There is no late result to discard.
-    } else if (copy.isDropped && !copy.isClaimed) {
+    if (copy.isDropped) {
       this.#drop(copy);
     }
     this.#member.wakeup();

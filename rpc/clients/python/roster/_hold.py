@@ -131,7 +131,7 @@ def holdable_shard(member: Member, shard_id: str, owner_epoch: int | None) -> Ow
     if shard.work and not shard.work.may_run():
         # The lease has returned, but this call of the work may be discarding the shard's state.
         raise NotOwnerError(f"the work on {shard_id} is still stopping after a pause")
-    if member.warmup.is_unclaimed(shard_id):
+    if shard_id in member.warmup.copies:
         raise NotOwnerError(f"{shard_id} is waiting for its warm-up")
     return shard
 

@@ -412,9 +412,10 @@ class Member:
             return 0, response_s
 
         wait_s = min(left_s / 4, MAX_WAIT_S)
+        wait_s = min(wait_s, max(self.warmup.due_at - sent_at, 0) + RESTART_MARGIN_S)
         # Only a response restarts failed work, so one must come when its back-off ends.
         for shard in self.shards.values():
-            if shard.failures and self.awaits_work(shard):
+            if shard.failures and not shard.blocked_at and self.awaits_work(shard):
                 backoff_s = max(shard.restart_at - sent_at, 0)
                 wait_s = min(wait_s, backoff_s + RESTART_MARGIN_S)
         return wait_s, wait_s + response_s
@@ -448,7 +449,6 @@ class Member:
         self.standby.receive(body)
         assigned = []
         if not self.is_leaving:
-            # A shard may return under a new epoch, and its copy must see that it has left.
             self.warmup.update(body.get("prepare", {}), self.assignment, self.standby.listed)
             assigned = self.add_shards()
 
@@ -602,7 +602,7 @@ class Member:
                 self.is_urgent = True
                 break
         for shard_id in self.warmup.unstarted():
-            self.warmup.start(shard_id, announced[shard_id], is_awaited=True)
+            self.warmup.start(shard_id, announced[shard_id], is_warmup=True)
             if now() >= until:
                 self.is_urgent = True
                 break
@@ -627,7 +627,7 @@ class Member:
         for shard in sorted(self.shards.values(), key=lambda each: each.restart_at):
             if not shard.may_start():
                 continue
-            is_prepared = self.warmup.claim(shard.id)
+            is_prepared = self.warmup.claim(shard)
             if is_prepared and self.awaits_work(shard) and now() >= shard.restart_at:
                 yield shard
 

@@ -24,6 +24,7 @@ class OwnedShard:
         self.pid = os.getpid()
         self.assigned_at = now()
         self.has_logged_wait = False  # for a call of `prepare` or `discard`
+        self.blocked_at: float | None = None  # when that wait last counted as a failure
 
         self.lease = member.lease  # the last one that has covered this shard and owner epoch
         self.work: Handle | None = None  # of the running call of the work function

@@ -61,7 +61,7 @@ class Standby:
     def start_loads(self, positions: Json) -> None:
         for shard_id, entry in positions.items():
             if shard_id in self.listed and self.due_at(shard_id) <= now():
-                self.member.warmup.start(shard_id, entry, is_awaited=False)
+                self.member.warmup.start(shard_id, entry, is_warmup=False)
 
     def next_loads(self) -> list[str]:
         """The longest due come first, so that refreshes cannot starve first loads."""

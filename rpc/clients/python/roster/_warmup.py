@@ -3,6 +3,7 @@
 import collections
 import dataclasses
 import enum
+import math
 import random
 from collections.abc import Container
 
@@ -11,10 +12,13 @@ from ._runtime import log, now, spawn
 from ._transport import Json
 lazy from ._events import summary
 lazy from ._member import Member
+lazy from ._owned_shard import OwnedShard
 
 MAX_DISCARD_THREADS = 16
 LOG_INTERVAL_S = 10  # between two errors of a standby's loads
 CLOSE_WARNING_S = 2
+MAX_WAIT_S = 5  # Each wait of this length for `prepare` or `discard` is a failure of the shard.
+FAILURES_TO_MOVE = 3  # The cluster moves a shard at this count.
 
 
 class IncomingShard:
@@ -80,9 +84,7 @@ class Copy:
     failures: int = 0  # consecutive ones
     is_loaded: bool = False  # Some load has succeeded.
     is_ready: bool = False  # A load has ended since the move was announced.
-    is_awaited: bool = False  # The work must wait for the end of this load.
     is_dropped: bool = False
-    is_claimed: bool = False  # The work has begun without waiting for this load.
     # Copies that were loaded together are not all refreshed together.
     spread: float = dataclasses.field(default_factory=lambda: random.uniform(0.9, 1))
 
@@ -93,8 +95,8 @@ class Copy:
 class Warmup:
     """Callers hold the member's lock.
 
-    A shard's prepare and discard never overlap. Nor do they overlap with its work, except for
-    a standby's load that the work has cancelled. Its result is discarded when the shard has left.
+    A shard's prepare, discard and work never overlap. Even a cancelled load could otherwise
+    replace what the work has written.
     """
 
     def __init__(self, member: Member) -> None:
@@ -104,26 +106,21 @@ class Warmup:
         self.discards: collections.deque[Copy] = collections.deque()
         self.discard_threads = 0
         self.quiet_until = 0.0
+        self.due_at = math.inf  # when a response is needed, since only that acts on a timeout
 
     def update(self, announced: Json, assigned: Json, listed: Container[str]) -> None:
         """Cancels the loads and drops the copies that are no longer wanted."""
         self.announced = announced
+        self.due_at = math.inf
         for shard_id, copy in self.copies.items():
             if shard_id not in announced:
                 copy.is_ready = False
             entry = assigned.get(shard_id, announced.get(shard_id))
-            if copy.is_claimed:
-                if shard_id not in self.member.shards:
-                    self.drop_claimed(copy)
-                continue
             if entry is None:
                 if shard_id not in listed:
                     self.drop(copy)
-                elif not copy.is_dropped:
-                    copy.is_awaited = False  # A cancelled move's load goes on as a standby's.
             elif entry.get("offset", 0) < copy.offset:
-                copy.is_awaited = True  # The group was rewound, so the work must not find it.
-                self.drop(copy)
+                self.drop(copy)  # The group was rewound, so the work must not find it.
             elif shard_id in assigned:
                 copy.shard._is_pending = False
 
@@ -145,31 +142,38 @@ class Warmup:
             return False
         return copy.is_ready or copy.is_loaded
 
-    def is_unclaimed(self, shard_id: str) -> bool:
-        return shard_id in self.copies and not self.copies[shard_id].is_claimed
-
     def awaited_call(self, shard_id: str) -> str | None:
         """Names the function that keeps an assigned shard from starting. It needs no lock."""
         copy = self.copies.get(shard_id)
-        if copy is None or copy.is_claimed or copy.phase is Phase.IDLE:
+        if copy is None or copy.phase is Phase.IDLE:
             return None
         return "prepare" if copy.phase is Phase.LOADING else "discard"
 
-    def claim(self, shard_id: str) -> bool:
+    def claim(self, shard: OwnedShard) -> bool:
         """Passes what was prepared to the work. Returns False if the work must wait."""
-        if not self.is_unclaimed(shard_id):
-            return True
-        copy = self.copies[shard_id]
-        if copy.phase is Phase.IDLE:
-            del self.copies[shard_id]
-        elif copy.phase is Phase.LOADING and not copy.is_awaited:
-            copy.is_claimed = True
-            self.drop(copy)
-        else:
+        if call := self.awaited_call(shard.id):
+            self.note_wait(shard, call)
             return False
+        self.copies.pop(shard.id, None)
+        if shard.blocked_at:
+            shard.blocked_at = None
+            self.member.clear_failures(shard)
         return True
 
-    def start(self, shard_id: str, entry: Json, *, is_awaited: bool) -> None:
+    def note_wait(self, shard: OwnedShard, call: str) -> None:
+        """A load may hang on the frozen former owner. Failures let the shard move on."""
+        if now() >= (shard.blocked_at or shard.assigned_at) + MAX_WAIT_S:
+            error = TimeoutError(f"the work cannot start until {call} returns")
+            if not shard.blocked_at:
+                queued_log.warning("%s counts as failing: %s", shard.id, error)
+            shard.blocked_at = now()
+            self.member.history.last_error = error
+            self.member.add_failure(shard, error)
+            shard.failures = max(shard.failures, FAILURES_TO_MOVE)
+            self.member.wakeup()
+        self.due_at = min(self.due_at, (shard.blocked_at or shard.assigned_at) + MAX_WAIT_S)
+
+    def start(self, shard_id: str, entry: Json, *, is_warmup: bool) -> None:
         time_ms = entry.get("timestamp_ms")
         shard = IncomingShard(
             shard_id,
@@ -179,13 +183,12 @@ class Warmup:
             owner_address=entry.get("address"),
         )
         copy = self.copies.get(shard_id) or Copy(shard)
-        spawn(f"prepare-{shard.id}", lambda: self.load(copy, shard, is_awaited))
+        spawn(f"prepare-{shard.id}", lambda: self.load(copy, shard, is_warmup))
         self.copies[shard_id] = copy
         copy.shard = shard
         copy.phase = Phase.LOADING
         copy.changed_at = now()
         copy.offset = max(copy.offset, shard.offset)
-        copy.is_awaited = is_awaited
 
     def load(self, copy: Copy, shard: IncomingShard, is_warmup: bool) -> None:
         """Runs in a thread of its own."""
@@ -219,16 +222,9 @@ class Warmup:
             copy.is_loaded = True
             copy.offset = copy.shard.offset
 
-        if copy.is_claimed and has_failed:
-            self.forget(copy)  # There is no late result, and the earlier one is the work's.
-        elif copy.is_dropped and not copy.is_claimed:
+        if copy.is_dropped:
             self.drop(copy)
         self.member.wakeup()
-
-    def drop_claimed(self, copy: Copy) -> None:
-        """The work has ended, so `discard` can no longer take anything from it."""
-        copy.is_claimed = False
-        self.drop(copy)
 
     def drop(self, copy: Copy) -> None:
         copy.is_dropped = True
@@ -249,9 +245,6 @@ class Warmup:
         """Waits until all dropped copies are discarded. The caller does not hold the lock."""
         member = self.member
         with member.lock:
-            for copy in self.copies.values():
-                if copy.is_claimed:
-                    self.drop_claimed(copy)
             has_ended = member.changed.wait_for(lambda: not self.copies, CLOSE_WARNING_S)
             if not has_ended:
                 queued_log.warning(
@@ -278,9 +271,6 @@ class Warmup:
                 copy = self.discards.popleft()
             events.call(events.discard, copy.shard)
             with member.turn(), member.lock:
-                self.forget(copy)
-
-    def forget(self, copy: Copy) -> None:
-        del self.copies[copy.shard.id]
-        self.member.wakeup()
-        self.member.changed.notify_all()
+                del self.copies[copy.shard.id]
+                member.wakeup()
+                member.changed.notify_all()

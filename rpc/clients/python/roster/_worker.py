@@ -77,8 +77,8 @@ class Worker:
             In a group with standbys, it also loads copies of other workers' shards. It is then
             called again after an error, and to replace a copy with a newer one.
         discard: Follows the last `prepare` if the work does not get its result. For one shard,
-            `prepare`, `discard` and `work` never overlap, with one exception: the work does not
-            wait for a standby's `prepare`, whose late result is discarded.
+            `prepare`, `discard` and `work` never overlap. A shard whose work has waited five
+            seconds for one of the others counts as failing, so that it can move.
         prepare_timeout: How long a move waits for `prepare`.
         unload: Gets a shard's id and owner epoch when this worker has lost it for good, and its
             work and holds have ended. A pause does not call it, so drop the shard's state here.

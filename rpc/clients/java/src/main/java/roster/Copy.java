@@ -23,16 +23,13 @@ final class Copy {
   int failures; // consecutive ones
   boolean isLoaded; // Some load has succeeded.
   boolean isReady; // A load has ended since the move was announced.
-  boolean isAwaited; // The work must wait for the end of this load.
   boolean isDropped;
-  boolean isClaimed; // The work has begun without waiting for this load.
 
-  void beginLoad(IncomingShard incoming, boolean isWarmup) {
+  void beginLoad(IncomingShard incoming) {
     shard = incoming;
     phase = Phase.LOADING;
     changedAtMs = Clock.nowMs();
     offset = Math.max(offset, incoming.offset());
-    isAwaited = isWarmup;
   }
 
   void endLoad(boolean hasSucceeded) {

@@ -9,6 +9,7 @@ final class Failures {
   private static final long PROGRESS_RECOVERY_MS = 5000; // the same, if it has raised its offset
   private static final int MAX_DOUBLINGS = 16; // More could overflow.
   private static final int MAX_ERROR_LENGTH = 512;
+  private static final int COUNT_TO_MOVE = 3; // The cluster moves a shard at this count.
 
   boolean mustReport; // until the cluster has acknowledged a count of 0
   private int count;
@@ -64,6 +65,16 @@ final class Failures {
     long backoffMs = Member.BACKOFF_MS << Math.min(count, MAX_DOUBLINGS);
     count++;
     return Math.min(backoffMs, MAX_BACKOFF_MS);
+  }
+
+  /** Records that the work cannot start, with a count that moves the shard. */
+  void blocked(Throwable error) {
+    add(error);
+    count = Math.max(count, COUNT_TO_MOVE);
+  }
+
+  void unblocked() {
+    count = 0;
   }
 
   /** The error and its causes. The length limit also ends a cycle of causes. */

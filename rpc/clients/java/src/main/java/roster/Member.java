@@ -508,7 +508,8 @@ final class Member {
     // An outage can begin two polls into a lease, so longer ones would let a short one pause work.
     int leftMs = Math.clamp(lease.stopAtMs() - nowMs, 0, 4 * Nodes.MAX_WAIT_MS);
     boolean mayWait = !isUrgent && !report.hasDeferredOffsets();
-    int maxWaitMs = (int) Math.min(leftMs / 4, Math.max(heartbeatsEndMs - nowMs, 0));
+    long dueAtMs = Math.min(heartbeatsEndMs, warmup.dueAtMs());
+    int maxWaitMs = Math.clamp(dueAtMs - nowMs, 0, leftMs / 4);
     int waitMs = mayWait ? maxWaitMs : 0;
     int timeoutMs = waitMs + responseTimeoutMs(leftMs);
     heartbeat.put("wait_ms", waitMs);
@@ -591,8 +592,7 @@ final class Member {
       warmup.update(Map.of(), Map.of(), Set.of());
       stopUnassigned(hasGivenUp ? Map.of() : assignment);
     } else {
-      // A shard can return under a new owner epoch, and its work and copy must see that it has
-      // left.
+      // A shard can return under a new owner epoch, and its work must see that it has left.
       stopUnassigned(assignment);
       warmup.update(Json.object(response.get("prepare")), assignment, standby.shardIds());
       startAssigned();
@@ -708,7 +708,7 @@ final class Member {
       if (shard.work.isRunning() || !shard.isAvailable()) {
         continue;
       }
-      boolean isPrepared = warmup.claim(shard.id);
+      boolean isPrepared = warmup.claim(shard);
       if (isPrepared && context.work != null && Clock.nowMs() >= shard.work.restartAtMs()) {
         due.add(shard.work);
       }

@@ -24,6 +24,7 @@ final class OwnedShard {
   final ShardWork work; // never started if the worker has no work function
   final long assignedAtMs = Clock.nowMs();
   boolean hasLoggedWait; // for a call of prepare or discard
+  long blockedAtMs; // when that wait last counted as a failure, or 0
   volatile Double load; // null unless reported
   volatile Long lag; // null unless reported
   volatile Long timeLagMs; // null unless reported

@@ -6,18 +6,21 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.TimeoutException;
 import roster.Copy.Phase;
 
 /**
  * Runs prepare for warm-ups and standbys, and discard for copies that the work does not get. A
- * shard's prepare and discard never overlap. Nor do they overlap with its work or a hold, except
- * for a standby's load that the work has cancelled. Its result is discarded when the shard has
- * left. Callers hold the member's lock.
+ * shard's prepare, discard and work never overlap. Even a cancelled load could otherwise replace
+ * what the work or a hold has written. Callers hold the member's lock.
  */
 final class Warmup {
   private static final int MAX_DISCARD_THREADS = 16;
   private static final long LOG_INTERVAL_MS = 10_000; // between two errors of a standby's loads
   private static final long CLOSE_WARNING_MS = 2000;
+
+  /** Each wait of this length for prepare or discard is a failure of the shard. */
+  private static final long MAX_WAIT_MS = 5000;
 
   final Map<String, Copy> copies = new HashMap<>();
 
@@ -25,35 +28,32 @@ final class Warmup {
   private final Queue<Copy> discards = new ArrayDeque<>();
   private Map<String, Object> announced = Map.of();
   private int discardThreads;
+  private long dueAtMs = Clock.NEVER;
   private volatile long quietUntilMs;
 
   Warmup(Member member) {
     this.member = member;
   }
 
+  /** Returns when a response is needed, since only that acts on a timeout. */
+  long dueAtMs() {
+    return dueAtMs;
+  }
+
   /** Cancels the loads and drops the copies that are no longer wanted. */
   void update(Map<String, Object> announced, Map<String, Object> assigned, Set<String> listed) {
     this.announced = announced;
+    dueAtMs = Clock.NEVER;
     for (var copy : copies.values()) {
       var id = copy.shard.id();
       copy.isReady &= announced.containsKey(id);
       var entry = assigned.getOrDefault(id, announced.get(id));
-      if (copy.isClaimed) {
-        if (member.ownedShard(id) == null) {
-          copy.isClaimed = false; // The work has ended, so discard can take nothing from it.
-          drop(copy);
-        }
-        continue;
-      }
       if (entry == null) {
         if (!listed.contains(id)) {
           drop(copy);
-        } else if (!copy.isDropped) {
-          copy.isAwaited = false; // A cancelled move's load goes on as a standby's.
         }
       } else if (new IncomingShard(id, entry).offset() < copy.offset) {
-        copy.isAwaited = true; // The group was rewound, so the work must not find it.
-        drop(copy);
+        drop(copy); // The group was rewound, so the work must not find it.
       } else if (assigned.containsKey(id)) {
         copy.shard.isWanted = false;
       }
@@ -84,7 +84,7 @@ final class Warmup {
   void startLoad(IncomingShard shard, boolean isWarmup) {
     var copy = copies.getOrDefault(shard.id(), new Copy());
     member.context.threads.spawn("prepare " + shard.id(), () -> load(copy, shard, isWarmup));
-    copy.beginLoad(shard, isWarmup);
+    copy.beginLoad(shard);
     copies.put(shard.id(), copy);
   }
 
@@ -101,7 +101,7 @@ final class Warmup {
 
   /** Whether the shard has a copy that is not claimed or discarded yet. */
   boolean isPending(String id) {
-    return copies.containsKey(id) && !copies.get(id).isClaimed;
+    return copies.containsKey(id);
   }
 
   /** Names the function that keeps an assigned shard from starting, if any does. */
@@ -117,25 +117,42 @@ final class Warmup {
   }
 
   /** Passes what was prepared to the work and the holds. Returns false if they must wait. */
-  boolean claim(String id) {
-    if (!isPending(id)) {
-      return true;
-    }
-    var copy = copies.get(id);
-    if (copy.phase == Phase.IDLE) {
-      copies.remove(id);
-    } else if (copy.phase == Phase.LOADING && !copy.isAwaited) {
-      copy.isClaimed = true;
-      drop(copy);
-    } else {
+  boolean claim(OwnedShard shard) {
+    var call = awaitedCall(shard.id);
+    if (call.isPresent()) {
+      noteWait(shard, call.get());
       return false;
+    }
+    copies.remove(shard.id);
+    if (shard.blockedAtMs != 0) {
+      shard.blockedAtMs = 0;
+      shard.work.failures.unblocked();
     }
     return true;
   }
 
+  /** A load may hang on the frozen former owner. Failures let the shard move on. */
+  private void noteWait(OwnedShard shard, String call) {
+    if (Clock.nowMs() >= endOfWaitMs(shard)) {
+      var error = new TimeoutException("the work cannot start until " + call + " returns");
+      if (shard.blockedAtMs == 0) {
+        member.context.events.warn(shard.id + " counts as failing: " + error.getMessage());
+      }
+      shard.blockedAtMs = Clock.nowMs();
+      member.context.failures.increment();
+      member.context.events.lastError = error;
+      shard.work.failures.blocked(error);
+      member.wakeup();
+    }
+    dueAtMs = Math.min(dueAtMs, endOfWaitMs(shard));
+  }
+
+  private static long endOfWaitMs(OwnedShard shard) {
+    return Math.max(shard.assignedAtMs, shard.blockedAtMs) + MAX_WAIT_MS;
+  }
+
   /** Drops all copies, and waits until they are discarded. */
   void close() throws InterruptedException {
-    copies.values().forEach(copy -> copy.isClaimed = false);
     update(Map.of(), Map.of(), Set.of());
     long warnAtMs = Clock.nowMs() + CLOSE_WARNING_MS;
     while (!copies.isEmpty() && Clock.nowMs() < warnAtMs) {
@@ -166,9 +183,7 @@ final class Warmup {
     synchronized (member) {
       copy.endLoad(hasSucceeded);
       copy.isReady = isAnnounced(shard.id());
-      if (copy.isClaimed && !hasSucceeded) {
-        forget(copy); // There is no late result, and the earlier one is the work's.
-      } else if (copy.isDropped && !copy.isClaimed) {
+      if (copy.isDropped) {
         drop(copy);
       }
       member.wakeup();
@@ -210,7 +225,9 @@ final class Warmup {
       }
       discard(copy.shard);
       synchronized (member) {
-        forget(copy);
+        copies.remove(copy.shard.id());
+        member.wakeup();
+        member.notifyAll();
       }
     }
   }
@@ -224,11 +241,5 @@ final class Warmup {
       member.context.events.warnNow("could not discard " + shard.id(), error);
     }
     Thread.interrupted(); // An interrupt that it has left set would make the next one fail.
-  }
-
-  private void forget(Copy copy) {
-    copies.remove(copy.shard.id());
-    member.wakeup();
-    member.notifyAll();
   }
 }

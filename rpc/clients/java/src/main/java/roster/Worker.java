@@ -60,8 +60,8 @@ public final class Worker implements Holder, AutoCloseable {
   @FunctionalInterface
   public interface WarmupStep {
     /**
-     * Runs in a thread of the library. It never overlaps with the shard's work or holds here, with
-     * one exception: the work does not wait for a standby's load, whose late result is discarded.
+     * Runs in a thread of the library. It never overlaps with the shard's work or holds here. A
+     * shard that has waited five seconds for it counts as failing, so that it can move.
      *
      * @throws Exception any failure, which is logged and does not prevent the move
      */
