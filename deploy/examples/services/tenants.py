@@ -4,6 +4,7 @@ Usage: tenants.py NAME RACK CAPACITY [LABEL...]
 """
 
 import dataclasses
+import os
 import sys
 from pathlib import Path
 
@@ -12,7 +13,8 @@ import roster
 
 def bookings(tenant: str) -> list[int]:
     """Stands in for a log of changes. Each line of the file books that many seats."""
-    return [int(line) for line in Path(f"{tenant}.txt").read_text().splitlines()]
+    path = Path(os.environ.get("BOOKINGS", "."), f"{tenant}.txt")
+    return [int(line) for line in path.read_text().splitlines()]
 
 
 @dataclasses.dataclass
@@ -74,6 +76,7 @@ roster.Worker(
     ["tenants"],
     work,
     prepare=prepare,
+    prepare_timeout=600,
     discard=discard,
     unload=unload,
     name=name,

@@ -73,13 +73,13 @@ class ListingNode:
 
 
 class Scene:
-    """A worker with four shards of its own, behind a ListingNode."""
+    """A worker with shards of its own, behind a ListingNode."""
 
-    def __init__(self, harness: Harness, mode: str = "standby") -> None:
+    def __init__(self, harness: Harness, mode: str = "standby", shard_count: int = 4) -> None:
         self.harness = harness
         self.node = ListingNode()
         (harness.folder / "copies").touch()
-        self.worker: Worker = harness.worker(self.node).start(mode).await_shards(4)
+        self.worker: Worker = harness.worker(self.node).start(mode).await_shards(shard_count)
 
     def calls(self, name: str) -> list[str]:
         lines = (self.harness.folder / "copies").read_text().splitlines()
@@ -243,6 +243,48 @@ def stuck(harness: Harness) -> None:
     hanging.unlink()
     scene.worker.await_shards(5, "prepare")
     harness.wait(lambda: count() == 0, "prepare", "A reports the end of the failures")
+
+
+@scenario
+def broken(harness: Harness) -> None:
+    """A failed warm-up is retried, and is not ready. Its failures count if the work fails too."""
+    scene = Scene(harness, "broken", shard_count=3)  # Carol makes no step.
+    node, a = scene.node, scene.worker
+    failing, names = harness.folder / "fail", ["erin", "frank", "grace"]
+    failing.touch()
+    announced_at = time.monotonic()
+    node.announced = ids(names)
+
+    def has_tried_three_times() -> bool:
+        if any(a.sent("ready")):
+            raise Violation("prepare", "A reports a failed warm-up as ready.")
+        return all(len(scene.calls(name)) >= 3 for name in names)
+
+    harness.wait(has_tried_three_times, "prepare", "A retries its warm-ups")
+    if time.monotonic() < announced_at + 1:
+        raise Violation("prepare", "A retries a warm-up without a back-off.")
+    if not harness.logged(f"(?=.*{TOPIC}/erin).*(fail|could not)"):
+        raise Violation("prepare", "A has not logged the failure of a warm-up.")
+
+    def first_count(name: str) -> int:
+        harness.wait(lambda: scene.failures(name), "report", f"A reports that {name} fails")
+        return scene.failures(name)[0]["count"]
+
+    (harness.folder / "erin.fail").touch()
+    scene.assign("erin")
+    scene.assign("frank")
+    node.announced = ids(["grace"])
+    if first_count("erin") < FAILURES_TO_MOVE:
+        raise Violation("prepare", "The failed warm-ups of erin do not count.")
+
+    failing.unlink()
+    harness.wait(lambda: ids(["grace"]) in a.sent("ready"), "prepare", "grace is ready")
+    (harness.folder / "grace.fail").touch()
+    scene.assign("grace")
+    if first_count("grace") != 1:
+        raise Violation("prepare", "The failed warm-ups of grace count after a success.")
+    if scene.failures("frank"):
+        raise Violation("prepare", "A reports failures of frank, whose work has not failed.")
 
 
 @scenario

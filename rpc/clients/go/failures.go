@@ -54,6 +54,7 @@ type failures struct {
 	resetSeq   int  // the last heartbeat that carried a count of 0
 
 	rejectedFinishes int
+	failedLoads      int // of the shard's copy. They count only if the work fails too.
 
 	// These describe the current call of the work.
 	startedAt     time.Duration
@@ -87,6 +88,7 @@ func (f *failures) isFailing() bool { return f.count > 0 && !f.hasRecovered() }
 
 func (f *failures) reset() {
 	f.count = 0
+	f.failedLoads = 0
 	f.lastError = ""
 }
 
@@ -104,7 +106,8 @@ func (f *failures) ended(err error) time.Duration {
 		return backoff
 	}
 	text := strings.ReplaceAll(err.Error(), "\x00", "?")
-	f.count++
+	f.count += f.failedLoads + 1
+	f.failedLoads = 0
 	f.lastError = text[:min(len(text), maxErrorBytes)]
 	f.mustReport = true
 
@@ -130,7 +133,7 @@ func (f *failures) blocked(err error) {
 // report returns the shard's entry for the heartbeat with the number seq.
 func (f *failures) report(ownerEpoch int64, seq int) failureReport {
 	if !f.isFailing() {
-		f.reset()
+		f.count, f.lastError = 0, ""
 		f.resetSeq = seq
 	}
 	return failureReport{OwnerEpoch: ownerEpoch, Count: f.count, LastError: f.lastError}

@@ -84,7 +84,7 @@ func newMember(ctx context.Context, w *Worker, client *Client, hasJoined bool) *
 		lease:         newLease(0, 0),
 		busyLeases:    map[*lease]struct{}{},
 		leaveDeadline: never,
-		warmupDueAt: never,
+		warmupDueAt:   never,
 		warmups:       map[string]*warmup{},
 	}
 	m.changed.L = m

@@ -22,8 +22,8 @@ type ownedShard struct {
 	holds     map[*handle]struct{}
 
 	assignedAt    time.Duration
-	hasLoggedWait bool // for a call of Prepare or Discard
-	blockedAt time.Duration // when that wait last counted as a failure, or 0
+	hasLoggedWait bool          // for a call of Prepare or Discard
+	blockedAt     time.Duration // when that wait last counted as a failure, or 0
 
 	saved       Position
 	savedSeq    int   // the first heartbeat that can carry the last save

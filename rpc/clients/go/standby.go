@@ -34,7 +34,7 @@ func (m *member) reportStandby(body *heartbeatRequest) {
 	}
 	for id, wasReady := range s.listed {
 		w := m.warmups[id]
-		isReady := w != nil && w.isLoaded && !w.isDropped && w.failures == 0
+		isReady := w != nil && w.isUsable() && w.failures == 0
 		if isReady != wasReady {
 			s.listed[id], s.unacked[id] = isReady, isReady
 		}
@@ -112,8 +112,8 @@ func (m *member) loadDueAt(id string) time.Duration {
 		return 0
 	case w.phase != idle:
 		return never
-	case w.failures > 0:
-		return w.changedAt + min(backoff<<min(w.failures-1, maxLoadDoublings), maxLoadBackoff)
+	case w.failures > 0 || !w.isLoaded:
+		return w.retryAt(maxLoadBackoff)
 	case m.standby.refresh == 0:
 		return never
 	}

@@ -63,15 +63,22 @@ type warmup struct {
 	phase      warmupPhase
 	changedAt  time.Duration // when the last load began or ended
 	offset     int64         // the highest that it may contain
-	failures   int           // consecutive ones
+	failures   int           // consecutive ones, without cancelled loads
 	spread     float64       // Copies that were loaded together are not all refreshed together.
 
-	isLoaded  bool // Some load has succeeded.
-	isReady   bool // A load has ended since the move was announced.
+	isLoaded  bool // Some load has succeeded, and none was cancelled since.
 	isDropped bool
 }
 
-func (w *warmup) isReadyForMove() bool { return !w.isDropped && (w.isReady || w.isLoaded) }
+func (w *warmup) isUsable() bool { return w.isLoaded && !w.isDropped }
+
+// retryAt returns when the back-off ends. That doubles with each failed load.
+func (w *warmup) retryAt(limit time.Duration) time.Duration {
+	if w.failures == 0 {
+		return 0
+	}
+	return w.changedAt + min(backoff<<min(w.failures-1, maxLoadDoublings), limit)
+}
 
 // updateWarmups drops the copies that are no longer wanted, and loads the announced shards.
 func (m *member) updateWarmups() {
@@ -83,12 +90,25 @@ func (m *member) updateWarmups() {
 		return
 	}
 	for id, entry := range m.lastResponse.Prepare {
-		w := m.warmups[id]
-		needsLoad := w == nil || w.phase == idle && !w.isReadyForMove()
-		if needsLoad && m.shards[id] == nil {
+		if startAt := m.warmupStartAt(id); startAt <= now() {
 			m.startLoad(newIncomingShard(id, entry), true)
+		} else {
+			m.warmupDueAt = min(m.warmupDueAt, startAt)
 		}
 	}
+}
+
+func (m *member) warmupStartAt(id string) time.Duration {
+	w := m.warmups[id]
+	switch {
+	case m.shards[id] != nil:
+		return never
+	case w == nil:
+		return 0
+	case w.phase != idle || w.isLoaded:
+		return never
+	}
+	return w.retryAt(maxBackoff)
 }
 
 func (m *member) updateWarmup(id string, w *warmup) {
@@ -98,7 +118,6 @@ func (m *member) updateWarmup(id string, w *warmup) {
 	if !isAssigned {
 		position = announced.shardOffset
 	}
-	w.isReady = w.isReady && isAnnounced
 
 	isComing := isAnnounced || isAssigned
 	isWanted := isComing || isListed
@@ -122,7 +141,7 @@ func (m *member) reportWarmups(body *heartbeatRequest) {
 	}
 	body.PrepareTimeoutMs = m.prepareTimeout().Milliseconds()
 	for id := range m.lastResponse.Prepare {
-		if w := m.warmups[id]; w != nil && w.isReadyForMove() {
+		if w := m.warmups[id]; w != nil && w.isUsable() {
 			body.Ready = append(body.Ready, id)
 		}
 	}
@@ -149,10 +168,13 @@ func (m *member) claimWarmup(s *ownedShard) bool {
 		m.noteWait(s, call)
 		return false
 	}
-	delete(m.warmups, s.id)
 	if s.blockedAt != 0 {
 		s.blockedAt = 0
 		s.failures.reset()
+	}
+	if w := m.warmups[s.id]; w != nil {
+		s.failures.failedLoads = w.failures
+		delete(m.warmups, s.id)
 	}
 	return true
 }
@@ -222,10 +244,12 @@ func (m *member) endLoad(pending context.Context, w *warmup, err error) {
 	m.Lock()
 	defer m.Unlock()
 	w.phase, w.changedAt = idle, now()
-	_, w.isReady = m.lastResponse.Prepare[w.shard.ID]
-	if err != nil || pending.Err() != nil { // A cancelled load may have returned early.
+	switch {
+	case pending.Err() != nil:
+		w.isLoaded = false // A cancelled load may have returned early.
+	case err != nil:
 		w.failures++
-	} else {
+	default:
 		w.failures = 0
 		w.isLoaded = true
 		w.offset = w.shard.Offset

@@ -80,12 +80,12 @@ type Worker struct {
 	SyncShards []ShardSync
 
 	// Prepare loads a shard's state before it moves here. Its context ends when the move no longer
-	// waits for it. An error is logged, and counts as ready. It never overlaps with the shard's Work
-	// or holds. A shard without a live owner is assigned without Prepare.
+	// waits for it. After an error it is called again, until PrepareTimeout. It never overlaps with
+	// the shard's Work or holds. A shard that has waited five seconds for it counts as failing, so
+	// that it can move. A shard without a live owner is assigned without Prepare.
 	//
-	// In a group with standbys, it also loads copies of other workers' shards. It is then called
-	// again after an error, and to replace a copy with a newer one. At a takeover its context ends,
-	// and the work waits for it. After five seconds the shard counts as failing, so that it can move.
+	// In a group with standbys, it also loads copies of other workers' shards, and replaces them
+	// with newer ones.
 	Prepare func(context.Context, IncomingShard) error
 
 	// Discard follows the last Prepare if the work does not get its result.

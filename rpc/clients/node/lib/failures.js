@@ -21,6 +21,7 @@ function describe(error) {
 }
 
 class Failures {
+  failedLoads = 0; // of the shard's copy. They count only if the work fails too.
   #report; // It is repeated until the cluster has acknowledged a count of 0.
   #sent; // what the last heartbeat carried
   #startedAt = Infinity; // of the current call of the work
@@ -59,7 +60,8 @@ class Failures {
     if (error === undefined) {
       return BACKOFF_MS;
     }
-    const count = (this.#report?.count ?? 0) + 1;
+    const count = (this.#report?.count ?? 0) + this.failedLoads + 1;
+    this.failedLoads = 0;
     const text = describe(error)
       .slice(0, MAX_ERROR_LENGTH)
       .replace(/[\0\p{Surrogate}]/gu, '?');
@@ -89,6 +91,7 @@ class Failures {
   }
 
   reset() {
+    this.failedLoads = 0;
     if (this.#report) {
       this.#report = { count: 0, last_error: '' };
     }

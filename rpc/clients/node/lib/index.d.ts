@@ -361,12 +361,13 @@ export interface WorkerOptions {
   /** How long the work may continue after stop(), while the cluster moves the shards. */
   drainTimeoutMs?: number | undefined;
   /**
-   * Loads a shard's state before it moves here. An error is logged, and counts as ready. It never
-   * overlaps with the shard's work or holds. A shard without a live owner is assigned without it.
+   * Loads a shard's state before it moves here. After an error it is called again, until
+   * `prepareTimeoutMs`. It never overlaps with the shard's work or holds. A shard that has waited
+   * five seconds for it counts as failing, so that it can move. A shard without a live owner is
+   * assigned without it.
    *
-   * In a group with standbys, it also loads copies of other workers' shards. It is then called
-   * again after an error, and to replace a copy with a newer one. At a takeover its signal is
-   * aborted, and the work waits for it. After 5 s the shard counts as failing, so that it can move.
+   * In a group with standbys, it also loads copies of other workers' shards, and replaces them with
+   * newer ones.
    */
   prepare?: ((shard: IncomingShard) => unknown) | undefined;
   /** Follows the last `prepare` if the work does not get its result. Both are awaited. */

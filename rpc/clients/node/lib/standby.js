@@ -5,7 +5,7 @@
 const { now } = require('./time');
 
 const MAX_LOADS = 8; // A standby's load starts only while fewer run, warm-ups included.
-const BACKOFF_MS = 1000; // It doubles with each failed load.
+const FETCH_PAUSE_MS = 1000;
 const MAX_BACKOFF_MS = 60000;
 
 /** @typedef {{ offset: number, text: string, timestamp_ms: unknown, address: unknown }} Position */
@@ -40,7 +40,7 @@ class Standby {
     this.#sent = [];
     for (const [id, known] of this.listed) {
       const copy = this.#member.warmup.copies.get(id);
-      const isReady = Boolean(copy?.isLoaded) && !copy.isDropped && copy.failures === 0;
+      const isReady = Boolean(copy?.isUsable()) && copy.failures === 0;
       if (isReady !== known) {
         this.#sent.push([id, isReady]);
         this.listed.set(id, undefined); // The heartbeat may arrive, and its response be lost.
@@ -62,7 +62,7 @@ class Standby {
     }
     if (Object.keys(positions).length < this.#fetchCount) {
       // A fetch ends the long poll, so one that is repeated in vain would be a busy loop.
-      this.#fetchAt = now() + BACKOFF_MS;
+      this.#fetchAt = now() + FETCH_PAUSE_MS;
     }
     if (standby) {
       const ids = standby.shards ?? [...this.listed.keys()];
@@ -112,8 +112,8 @@ class Standby {
     if (copy.phase !== 'idle') {
       return Infinity;
     }
-    if (copy.failures > 0) {
-      return copy.changedAt + Math.min(BACKOFF_MS * 2 ** (copy.failures - 1), MAX_BACKOFF_MS);
+    if (copy.failures > 0 || !copy.isLoaded) {
+      return copy.retryAt(MAX_BACKOFF_MS);
     }
     return copy.changedAt + this.#refreshMs * copy.spread;
   }

@@ -5,10 +5,12 @@
 
 const { toError } = require('./errors');
 const { shardFields, summarize } = require('./events');
+const { BACKOFF_MS } = require('./failures');
 const { now } = require('./time');
 
 const LOG_INTERVAL_MS = 10000; // between two errors of a standby's loads
 const CLOSE_WARNING_MS = 2000;
+const MAX_BACKOFF_MS = 10000; // of a warm-up
 const MAX_WAIT_MS = 5000; // Each wait of this length for `prepare` or `discard` is a failure.
 
 // What the calls of `prepare` have left for one shard. Each replaces that of the one before.
@@ -19,14 +21,21 @@ class Copy {
   settled; // a promise of the end of the load or the discard
   changedAt; // when the last load began or ended
   offset = 0; // the highest that it may contain
-  failures = 0; // consecutive ones
+  failures = 0; // consecutive ones, without cancelled loads
   spread = 1 - Math.random() / 10; // Copies that were loaded together are refreshed apart.
-  isLoaded = false; // Some load has succeeded.
-  isReady = false; // A load has ended since the move was announced.
+  isLoaded = false; // Some load has succeeded, and none was cancelled since.
   isDropped = false;
 
-  isReadyForMove() {
-    return !this.isDropped && (this.isReady || this.isLoaded);
+  isUsable() {
+    return this.isLoaded && !this.isDropped;
+  }
+
+  // When the back-off ends. That doubles with each failed load.
+  retryAt(maxBackoffMs) {
+    if (this.failures === 0) {
+      return 0;
+    }
+    return this.changedAt + Math.min(BACKOFF_MS * 2 ** (this.failures - 1), maxBackoffMs);
   }
 }
 
@@ -46,7 +55,6 @@ exports.Warmup = class Warmup {
     this.announced = announced;
     this.dueAt = Infinity;
     for (const [id, copy] of this.copies) {
-      copy.isReady &&= id in announced;
       const entry = assigned[id] ?? announced[id];
       if (!entry) {
         if (!listed.has(id)) {
@@ -59,17 +67,30 @@ exports.Warmup = class Warmup {
       }
     }
     for (const [id, entry] of Object.entries(announced)) {
-      const copy = this.copies.get(id);
-      const needsLoad = !copy || (copy.phase === 'idle' && !copy.isReadyForMove());
-      if (needsLoad && !this.#member.shards.has(id)) {
+      const startAt = this.#warmupStartAt(id);
+      if (startAt <= now()) {
         this.start(id, entry, { isWarmup: true });
+      } else {
+        this.dueAt = Math.min(this.dueAt, startAt);
       }
     }
   }
 
+  #warmupStartAt(id) {
+    if (this.#member.shards.has(id)) {
+      return Infinity;
+    }
+    const copy = this.copies.get(id);
+    if (!copy) {
+      return 0;
+    }
+    const needsLoad = copy.phase === 'idle' && !copy.isLoaded;
+    return needsLoad ? copy.retryAt(MAX_BACKOFF_MS) : Infinity;
+  }
+
   // The field `ready` of a heartbeat.
   readyIds() {
-    const ids = Object.keys(this.announced).filter((id) => this.copies.get(id)?.isReadyForMove());
+    const ids = Object.keys(this.announced).filter((id) => this.copies.get(id)?.isUsable());
     return ids.length > 0 ? ids : undefined;
   }
 
@@ -89,10 +110,14 @@ exports.Warmup = class Warmup {
       this.#noteWait(shard, call);
       return false;
     }
-    this.copies.delete(shard.id);
     if (shard.blockedAt !== undefined) {
       shard.blockedAt = undefined;
       shard.failures.reset();
+    }
+    const copy = this.copies.get(shard.id);
+    if (copy) {
+      shard.failures.failedLoads = copy.failures;
+      this.copies.delete(shard.id);
     }
     return true;
   }
@@ -179,13 +204,14 @@ exports.Warmup = class Warmup {
   #endLoad(copy, hasSucceeded) {
     copy.phase = 'idle';
     copy.changedAt = now();
-    copy.isReady = copy.shard.id in this.announced;
-    if (hasSucceeded && !copy.pending.signal.aborted) {
+    if (copy.pending.signal.aborted) {
+      copy.isLoaded = false; // A cancelled load may have returned early.
+    } else if (hasSucceeded) {
       copy.failures = 0;
       copy.isLoaded = true;
       copy.offset = copy.shard.offset;
     } else {
-      copy.failures++; // A cancelled load may have returned early.
+      copy.failures++;
     }
 
     if (copy.isDropped) {

@@ -125,9 +125,6 @@ async function prepare(shard) {
   while (existsSync(marker)) {
     await sleep(10);
   }
-  if (shard.name === 'erin') {
-    throw new Error('this warm-up fails');
-  }
 }
 
 function noteCall(call, shard) {
@@ -240,6 +237,7 @@ const options = {
     discard: (shard) => noteCall('discard', shard),
     prepareTimeoutMs: 300000,
   },
+  broken: { work: failOnRequest, prepare: loadCopy, prepareTimeoutMs: 300000 },
   impatient: { prepare: loadCopy, prepareTimeoutMs: 500 },
   slow: { work: stopSlowly },
   stubborn: { work: neverStop },

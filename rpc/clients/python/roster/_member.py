@@ -696,10 +696,12 @@ class Member:
     def add_failure(self, shard: OwnedShard, error: BaseException) -> None:
         text = "".join(traceback.format_exception_only(type(error), error)).strip()
         shard.last_failure = text.replace("\0", " ").encode(errors="replace")
-        shard.failures += 1
+        shard.failures += shard.failed_loads + 1
+        shard.failed_loads = 0
         self.history.counters.failure_count += 1
 
     def clear_failures(self, shard: OwnedShard) -> None:
+        shard.failed_loads = 0
         if shard.failures:
             shard.failures = 0
             shard.last_failure = b""

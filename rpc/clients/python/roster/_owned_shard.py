@@ -45,6 +45,7 @@ class OwnedShard:
         self.rejection: str | None = None  # why it did not; None if the shard was lost
 
         self.failures = 0  # consecutive ones
+        self.failed_loads = 0  # of its copy. They count only if the work fails too.
         self.rejected_finishes = 0
         self.last_failure = b""
         self.recovered_seq = 0  # the first that can report the end of the failures

@@ -9,7 +9,7 @@ from ._warmup import Phase
 lazy from ._member import Member
 
 MAX_LOADS = 8  # A standby's load starts only while fewer run, warm-ups included.
-MAX_BACKOFF_S = 60  # It begins at a second, and doubles with each failed load.
+MAX_BACKOFF_S = 60
 FETCH_PAUSE_S = 1
 
 
@@ -84,6 +84,6 @@ class Standby:
             return 0
         if copy.phase is not Phase.IDLE:
             return math.inf
-        if copy.failures:
-            return copy.changed_at + min(1 << (copy.failures - 1), MAX_BACKOFF_S)
+        if copy.failures or not copy.is_loaded:
+            return copy.retry_at(MAX_BACKOFF_S)
         return copy.changed_at + self.refresh_s * copy.spread

@@ -18,6 +18,7 @@ MAX_DISCARD_THREADS = 16
 LOG_INTERVAL_S = 10  # between two errors of a standby's loads
 CLOSE_WARNING_S = 2
 MAX_WAIT_S = 5  # Each wait of this length for `prepare` or `discard` is a failure of the shard.
+MAX_WARMUP_BACKOFF_S = 10
 FAILURES_TO_MOVE = 3  # The cluster moves a shard at this count.
 
 
@@ -81,15 +82,20 @@ class Copy:
     phase: Phase = Phase.LOADING
     changed_at: float = 0  # when the last load began or ended
     offset: int = 0  # the highest that it may contain
-    failures: int = 0  # consecutive ones
-    is_loaded: bool = False  # Some load has succeeded.
-    is_ready: bool = False  # A load has ended since the move was announced.
+    failures: int = 0  # consecutive ones, without cancelled loads
+    is_loaded: bool = False  # Some load has succeeded, and none was cancelled since.
     is_dropped: bool = False
     # Copies that were loaded together are not all refreshed together.
     spread: float = dataclasses.field(default_factory=lambda: random.uniform(0.9, 1))
 
     def is_usable(self) -> bool:
         return self.is_loaded and not self.is_dropped
+
+    def retry_at(self, max_backoff_s: float) -> float:
+        """The back-off begins at a second, and doubles with each failed load."""
+        if not self.failures:
+            return 0
+        return self.changed_at + min(1 << (self.failures - 1), max_backoff_s)
 
 
 class Warmup:
@@ -113,8 +119,6 @@ class Warmup:
         self.announced = announced
         self.due_at = math.inf
         for shard_id, copy in self.copies.items():
-            if shard_id not in announced:
-                copy.is_ready = False
             entry = assigned.get(shard_id, announced.get(shard_id))
             if entry is None:
                 if shard_id not in listed:
@@ -125,22 +129,31 @@ class Warmup:
                 copy.shard._is_pending = False
 
     def unstarted(self) -> list[str]:
-        return [shard_id for shard_id in self.announced if self.needs_warmup(shard_id)]
+        """Returns the warm-ups that must begin now, and notes when the next one must."""
+        due = []
+        for shard_id in self.announced:
+            start_at = self.warmup_start_at(shard_id)
+            if start_at <= now():
+                due.append(shard_id)
+            else:
+                self.due_at = min(self.due_at, start_at)
+        return due
 
-    def needs_warmup(self, shard_id: str) -> bool:
+    def warmup_start_at(self, shard_id: str) -> float:
         if shard_id in self.member.shards:
-            return False
+            return math.inf
         copy = self.copies.get(shard_id)
-        return copy is None or (copy.phase is Phase.IDLE and not self.is_ready(shard_id))
+        if copy is None:
+            return 0
+        if copy.phase is not Phase.IDLE or copy.is_loaded:
+            return math.inf
+        return copy.retry_at(MAX_WARMUP_BACKOFF_S)
 
     def ready(self) -> list[str]:
         return [shard_id for shard_id in self.announced if self.is_ready(shard_id)]
 
     def is_ready(self, shard_id: str) -> bool:
-        copy = self.copies.get(shard_id)
-        if copy is None or copy.is_dropped:
-            return False
-        return copy.is_ready or copy.is_loaded
+        return shard_id in self.copies and self.copies[shard_id].is_usable()
 
     def awaited_call(self, shard_id: str) -> str | None:
         """Names the function that keeps an assigned shard from starting. It needs no lock."""
@@ -154,10 +167,11 @@ class Warmup:
         if call := self.awaited_call(shard.id):
             self.note_wait(shard, call)
             return False
-        self.copies.pop(shard.id, None)
         if shard.blocked_at:
             shard.blocked_at = None
             self.member.clear_failures(shard)
+        if copy := self.copies.pop(shard.id, None):
+            shard.failed_loads = copy.failures
         return True
 
     def note_wait(self, shard: OwnedShard, call: str) -> None:
@@ -214,8 +228,9 @@ class Warmup:
     def end_load(self, copy: Copy, has_failed: bool) -> None:
         copy.phase = Phase.IDLE
         copy.changed_at = now()
-        copy.is_ready = copy.shard.id in self.announced
-        if has_failed or not copy.shard.is_pending():  # A cancelled load may have returned early.
+        if not copy.shard.is_pending():
+            copy.is_loaded = False  # A cancelled load may have returned early.
+        elif has_failed:
             copy.failures += 1
         else:
             copy.failures = 0

@@ -72,10 +72,10 @@ class Worker:
         restart_timeout: After this worker has ended, how long its shards wait for the next worker
             with the same `name`.
         drain_timeout: After `stop`, how long it keeps working while the cluster moves its shards.
-        prepare: Loads a shard's state before it moves here. An error is logged, and counts as
-            ready. A shard without a live owner is assigned without this call.
-            In a group with standbys, it also loads copies of other workers' shards. It is then
-            called again after an error, and to replace a copy with a newer one.
+        prepare: Loads a shard's state before it moves here. After an error it is called again,
+            until `prepare_timeout`. A shard without a live owner is assigned without this call.
+            In a group with standbys, it also loads copies of other workers' shards, and replaces
+            them with newer ones.
         discard: Follows the last `prepare` if the work does not get its result. For one shard,
             `prepare`, `discard` and `work` never overlap. A shard whose work has waited five
             seconds for one of the others counts as failing, so that it can move.

@@ -218,6 +218,7 @@ WORK_BY_MODE = {
     "serving": clean_up,
     "failing": fail_twice,
     "flaky": fail_on_request,
+    "broken": fail_on_request,
     "hanging": hang,
     "probed": end_as_named,
     "finish": finish_shard_zero,
@@ -265,8 +266,6 @@ def prepare(shard):
     marker.write_text(f"{shard.offset} {shard.owner_address}")
     while marker.exists():
         time.sleep(PAUSE_S)
-    if shard.name == "erin":
-        raise RuntimeError("this warm-up fails")
 
 
 def discard(shard):
@@ -334,6 +333,7 @@ def make_worker(nodes, group, topic, session_ms, mode):
         "pinned": {"capacity": 0},
         "prepare": {"prepare": prepare, "discard": discard, "prepare_timeout": 300},
         "standby": {"prepare": load_copy, "discard": drop_copy, "prepare_timeout": 300},
+        "broken": {"prepare": load_copy, "prepare_timeout": 300},
         "impatient": {"prepare": load_copy, "prepare_timeout": 0.5},
     }
     options = options_by_mode.get(mode, {})

@@ -240,9 +240,6 @@ func prepare(_ context.Context, shard roster.IncomingShard) error {
 	for ; err == nil; _, err = os.Stat(marker) {
 		time.Sleep(10 * time.Millisecond)
 	}
-	if shard.Name == "erin" {
-		return fmt.Errorf("the warm-up of %s fails", shard.ID)
-	}
 	return nil
 }
 
@@ -379,6 +376,10 @@ func main() {
 	case "standby":
 		worker.Prepare = loadCopy
 		worker.Discard = func(shard roster.IncomingShard) { noteCall("discard", shard) }
+		worker.PrepareTimeout = 5 * time.Minute
+	case "broken":
+		worker.Work = failOnRequest
+		worker.Prepare = loadCopy
 		worker.PrepareTimeout = 5 * time.Minute
 	case "impatient":
 		worker.Prepare = loadCopy

@@ -127,9 +127,6 @@ public class Counter {
     while (Files.exists(marker)) {
       Thread.sleep(10);
     }
-    if (shard.name().equals("erin")) {
-      throw new Exception("this warm-up fails");
-    }
   }
 
   static void noteCall(String call, IncomingShard shard) throws IOException {
@@ -308,6 +305,11 @@ public class Counter {
           builder
               .prepare(Counter::loadCopy)
               .discard(shard -> noteCall("discard", shard))
+              .prepareTimeout(Duration.ofMinutes(5));
+      case "broken" ->
+          builder
+              .work(Counter::failOnRequest)
+              .prepare(Counter::loadCopy)
               .prepareTimeout(Duration.ofMinutes(5));
       case "impatient" -> builder.prepare(Counter::loadCopy).prepareTimeout(Duration.ofMillis(500));
       case "requiring" -> setRequirements(client, args[2]);

@@ -20,9 +20,8 @@ final class Copy {
   Phase phase;
   long changedAtMs; // when the last load began or ended
   long offset; // the highest that it may contain
-  int failures; // consecutive ones
-  boolean isLoaded; // Some load has succeeded.
-  boolean isReady; // A load has ended since the move was announced.
+  int failures; // consecutive ones, without cancelled loads
+  boolean isLoaded; // Some load has succeeded, and none was cancelled since.
   boolean isDropped;
 
   void beginLoad(IncomingShard incoming) {
@@ -35,20 +34,31 @@ final class Copy {
   void endLoad(boolean hasSucceeded) {
     phase = Phase.IDLE;
     changedAtMs = Clock.nowMs();
-    if (hasSucceeded && shard.isPending()) {
+    if (!shard.isPending()) {
+      isLoaded = false; // A cancelled load may have returned early.
+    } else if (hasSucceeded) {
       failures = 0;
       isLoaded = true;
       offset = shard.offset();
     } else {
-      failures++; // A cancelled load may have returned early.
+      failures++;
     }
   }
 
-  boolean isReadyForMove() {
-    return !isDropped && (isReady || isLoaded);
+  /** Returns when the back-off ends. That doubles with each failed load. */
+  long retryAtMs(long maxBackoffMs) {
+    if (failures == 0) {
+      return 0;
+    }
+    double backoffMs = Math.scalb((double) Member.BACKOFF_MS, failures - 1);
+    return changedAtMs + (long) Math.min(backoffMs, maxBackoffMs);
+  }
+
+  boolean isUsable() {
+    return isLoaded && !isDropped;
   }
 
   boolean hasLastLoadSucceeded() {
-    return !isDropped && isLoaded && failures == 0;
+    return isUsable() && failures == 0;
   }
 }

@@ -12,6 +12,7 @@ final class Failures {
   private static final int COUNT_TO_MOVE = 3; // The cluster moves a shard at this count.
 
   boolean mustReport; // until the cluster has acknowledged a count of 0
+  int failedLoads; // of the shard's copy. They count only if the work fails too.
   private int count;
   private String lastError;
   private long startedAtMs = Clock.NEVER;
@@ -50,6 +51,7 @@ final class Failures {
     boolean hasSucceeded = error == null && !isFinished;
     if (hasSucceeded || hasRecovered()) {
       count = 0;
+      failedLoads = 0;
     }
     startedAtMs = Clock.NEVER;
     if (error == null) {
@@ -62,6 +64,8 @@ final class Failures {
   long add(Throwable error) {
     lastError = describe(error);
     mustReport = true;
+    count += failedLoads;
+    failedLoads = 0;
     long backoffMs = Member.BACKOFF_MS << Math.min(count, MAX_DOUBLINGS);
     count++;
     return Math.min(backoffMs, MAX_BACKOFF_MS);

@@ -125,9 +125,8 @@ final class Standby {
     if (copy.phase != Phase.IDLE) {
       return Clock.NEVER;
     }
-    if (copy.failures > 0) {
-      double backoffMs = Math.scalb((double) Member.BACKOFF_MS, copy.failures - 1);
-      return copy.changedAtMs + (long) Math.min(backoffMs, MAX_BACKOFF_MS);
+    if (!copy.hasLastLoadSucceeded()) {
+      return copy.retryAtMs(MAX_BACKOFF_MS);
     }
     return refreshMs == 0 ? Clock.NEVER : copy.changedAtMs + (long) (refreshMs * copy.spread);
   }

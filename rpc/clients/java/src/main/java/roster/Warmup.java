@@ -18,6 +18,7 @@ final class Warmup {
   private static final int MAX_DISCARD_THREADS = 16;
   private static final long LOG_INTERVAL_MS = 10_000; // between two errors of a standby's loads
   private static final long CLOSE_WARNING_MS = 2000;
+  private static final long MAX_BACKOFF_MS = 10_000; // of a warm-up
 
   /** Each wait of this length for prepare or discard is a failure of the shard. */
   private static final long MAX_WAIT_MS = 5000;
@@ -46,7 +47,6 @@ final class Warmup {
     dueAtMs = Clock.NEVER;
     for (var copy : copies.values()) {
       var id = copy.shard.id();
-      copy.isReady &= announced.containsKey(id);
       var entry = assigned.getOrDefault(id, announced.get(id));
       if (entry == null) {
         if (!listed.contains(id)) {
@@ -64,14 +64,13 @@ final class Warmup {
     return announced.containsKey(id);
   }
 
-  /** Begins to prepare the announced shards that have no copy. */
+  /** Begins to prepare the announced shards that have no copy, unless they back off. */
   void start(StartBudget budget) {
     for (var entry : announced.entrySet()) {
       var id = entry.getKey();
-      var copy = copies.get(id);
-      boolean needsLoad = copy == null || copy.phase == Phase.IDLE && !copy.isReadyForMove();
-      // An earlier load or ownership must end first. The next response announces the shard again.
-      if (!needsLoad || member.ownedShard(id) != null) {
+      long startAtMs = warmupStartAtMs(id);
+      if (startAtMs > Clock.nowMs()) {
+        dueAtMs = Math.min(dueAtMs, startAtMs);
         continue;
       }
       if (!budget.take()) {
@@ -79,6 +78,19 @@ final class Warmup {
       }
       startLoad(new IncomingShard(id, entry.getValue()), true);
     }
+  }
+
+  /** An earlier load or ownership must end first. The next response announces the shard again. */
+  private long warmupStartAtMs(String id) {
+    if (member.ownedShard(id) != null) {
+      return Clock.NEVER;
+    }
+    var copy = copies.get(id);
+    if (copy == null) {
+      return 0;
+    }
+    boolean needsLoad = copy.phase == Phase.IDLE && !copy.isLoaded;
+    return needsLoad ? copy.retryAtMs(MAX_BACKOFF_MS) : Clock.NEVER;
   }
 
   void startLoad(IncomingShard shard, boolean isWarmup) {
@@ -92,7 +104,7 @@ final class Warmup {
   void report(Map<String, Object> heartbeat) {
     var ready =
         announced.keySet().stream()
-            .filter(id -> copies.containsKey(id) && copies.get(id).isReadyForMove())
+            .filter(id -> copies.containsKey(id) && copies.get(id).isUsable())
             .toList();
     if (!ready.isEmpty()) {
       heartbeat.put("ready", ready);
@@ -123,7 +135,10 @@ final class Warmup {
       noteWait(shard, call.get());
       return false;
     }
-    copies.remove(shard.id);
+    var copy = copies.remove(shard.id);
+    if (copy != null) {
+      shard.work.failures.failedLoads = copy.failures;
+    }
     if (shard.blockedAtMs != 0) {
       shard.blockedAtMs = 0;
       shard.work.failures.unblocked();
@@ -182,7 +197,6 @@ final class Warmup {
     }
     synchronized (member) {
       copy.endLoad(hasSucceeded);
-      copy.isReady = isAnnounced(shard.id());
       if (copy.isDropped) {
         drop(copy);
       }

@@ -63,7 +63,7 @@ public final class Worker implements Holder, AutoCloseable {
      * Runs in a thread of the library. It never overlaps with the shard's work or holds here. A
      * shard that has waited five seconds for it counts as failing, so that it can move.
      *
-     * @throws Exception any failure, which is logged and does not prevent the move
+     * @throws Exception any failure, which is logged
      */
     void run(IncomingShard shard) throws Exception;
   }
@@ -488,11 +488,11 @@ public final class Worker implements Holder, AutoCloseable {
     }
 
     /**
-     * Sets what loads a shard's state before it moves here. A shard without a live owner is
-     * assigned without this step.
+     * Sets what loads a shard's state before it moves here. After an error it is called again,
+     * until {@link #prepareTimeout}. A shard without a live owner is assigned without this step.
      *
-     * <p>In a group with standbys, it also loads copies of other workers' shards. It is then called
-     * again after an error, and to replace a copy with a newer one.
+     * <p>In a group with standbys, it also loads copies of other workers' shards, and replaces them
+     * with newer ones.
      */
     public Builder prepare(WarmupStep step) {
       prepare = Objects.requireNonNull(step);
