@@ -227,7 +227,7 @@ func TestAHoldIsNoActivityOrSuccessOfTheWork(t *testing.T) {
 
 func TestAHoldWaitsForTheWarmupButNotForWork(t *testing.T) {
 	m, _ := owning()
-	pending := &warmup{isAwaited: true, endPending: func() {}}
+	pending := &warmup{endPending: func() {}}
 	m.warmups["t/c"] = pending
 	respond(m, `{"shards": {"t/c": {"owner_epoch": 1}}}`)
 	expectNotOwner(t, m, "t/c", "prepared")
