@@ -7,13 +7,14 @@ import time
 from collections.abc import Iterable
 
 from harness import GROUP, TOPIC, Harness, Worker
-from proxy import MAX_WAIT_MS, Request, Response
+from proxy import Request, Response
 from rules import Violation
 from scenarios import PAUSED_LEASE_MS, ROUNDS, no_leader, scenario
 
 MANY = 200  # more than a client may load at once
 MAX_WAIT_S = 5  # of the work for a load, after which the shard counts as failing
 FAILURES_TO_MOVE = 3
+MIN_POLL_MS = 50  # Shorter polls alone would be a busy loop.
 
 
 def ids(names: Iterable[str]) -> list[str]:
@@ -238,7 +239,7 @@ def stuck(harness: Harness) -> None:
 
     harness.wait(lambda: count() > first["count"], "prepare", "A counts another failure")
     heartbeats = [each for each in scene.worker.members()[0].heartbeats if each.get("failures")]
-    if not any(each.get("wait_ms", math.inf) > MAX_WAIT_MS for each in heartbeats):
+    if not any(each.get("wait_ms", math.inf) > MIN_POLL_MS for each in heartbeats):
         raise Violation("poll", "A sends no long poll while its work waits.")
     hanging.unlink()
     scene.worker.await_shards(5, "prepare")

@@ -66,8 +66,9 @@ def test_a_handover_takes_at_most_two_entries(counter, tmp_path):
         for _ in range(ATTEMPTS):
             wait_until(old.worked_on, TIMEOUT_S, "nobody works")
             new = group.start_worker(mode="plain")
-            new.next_heartbeats()
-            counts.append(Handover(group.cluster, old, new, 1).run())
+            handover = Handover(group.cluster, old, new, 1)
+            new.next_heartbeats()  # No poll from before that line is still open.
+            counts.append(handover.run())
             if counts[-1] in (1, 2):
                 return
             old = new

@@ -81,6 +81,27 @@ def test_the_work_and_the_release_wait_for_the_last_hold(client):
         wait_until(lambda: client.owner(GROUP, ALICE) is None)
 
 
+def test_a_shutdown_stops_the_holds_at_once_and_the_work_after_them(client):
+    holder = Holder()
+    with new_worker(client, holder) as worker:
+        work = holder.take("alice")
+        with worker.hold(ALICE) as shard:
+            worker.stop()
+            assert not shard.is_mine() and work.is_mine()
+        assert not work.is_mine()
+
+
+def test_a_finish_in_a_shutdown_is_ignored_while_a_hold_is_open(client, caplog):
+    holder = Holder()
+    with spy_on_requests(client) as requests, new_worker(client, holder) as worker:
+        work = holder.take("alice")
+        with worker.hold(ALICE):
+            worker.stop()
+            work.finish()
+    assert not any(each["finished"] for each in heartbeats(requests))
+    assert re.search("finish.*ignored", caplog.text)
+
+
 def test_the_end_of_the_last_hold_is_reported_at_once(client):
     with spy_on_requests(client) as requests, new_worker(client, None) as worker:
         wait_until(worker.shards)
