@@ -57,9 +57,9 @@ RULES = {
     "member. If `leaving` is not sent, stop sending heartbeats after the release timeout.",
     "drain": "To drain, say `draining` and keep working. Leave after `drained`, at a deadline, "
     "or when the lease has expired.",
-    "prepare": "Load each shard of `prepare`, with retries, and name it in `ready` after a success. "
-    "Start its work only when no load runs, and report failures if it has waited five seconds. "
-    "Discard it if it is neither in `prepare` nor assigned.",
+    "prepare": "Load each shard of `prepare`, with retries, and name it in `ready` after a "
+    "success. Start its work only when no load runs, and report failures if it has waited five "
+    "seconds. Discard it if it is neither in `prepare` nor assigned.",
     "standby": "Keep a copy of each listed shard, and report changes in `standby_ready`. Retry "
     "and refresh its load, beside which no work starts. Hand the copy to the work, or discard it "
     "once.",
