@@ -111,7 +111,7 @@ void list_print(const json_t *list, const char *head, const char *members)
     add_rows(&table, list, members);
     table_sort(&table);
     table_print(&table);
-    table_close(&table);
+    ctl_table_close(&table);
 }
 
 void list_print_section(const json_t *list, const char *head, const char *members)
@@ -174,7 +174,7 @@ enum ctl_status list_run(struct ctl *ctl,
         table_sort(&listing.table);
         table_print(&listing.table);
     }
-    table_close(&listing.table);
+    ctl_table_close(&listing.table);
     free(url);
     return status;
 }

@@ -54,7 +54,7 @@ void table_open(struct ctl_table *table, const char *head)
     }
 }
 
-void table_close(struct ctl_table *table)
+void ctl_table_close(struct ctl_table *table)
 {
     buf_close(&table->cells);
 }

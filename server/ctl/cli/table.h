@@ -29,7 +29,7 @@ void table_set_wide(void);
  *   >  may be abbreviated at the end: for DNS names
  *   *  may be wrapped: for free text in the last column */
 void table_open(struct ctl_table *table, const char *head);
-void table_close(struct ctl_table *table);
+void ctl_table_close(struct ctl_table *table); /* table_close() is that of the hash table */
 
 /* Adds a cell. Its text is escaped (terminal.h). */
 void table_cell(struct ctl_table *table, const char *text);

@@ -98,7 +98,7 @@ static void print(const json_t *response)
         }
     }
     table_print(&table);
-    table_close(&table);
+    ctl_table_close(&table);
     acls_warn_if_off(response);
 }
 

@@ -101,7 +101,7 @@ static void print(const json_t *cluster)
         }
     }
     table_print(&table);
-    table_close(&table);
+    ctl_table_close(&table);
 }
 
 /* Calls [fn] for each member and learner of a view. */

@@ -57,7 +57,7 @@ static void print_brokers(const json_t *brokers)
         }
     }
     table_print(&table);
-    table_close(&table);
+    ctl_table_close(&table);
 }
 
 static void print(const json_t *gateway)

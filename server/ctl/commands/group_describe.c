@@ -325,7 +325,7 @@ static void print(const json_t *group, const struct group_rows *rows)
         print_row(&table, group, &rows->rows[i], has_cursors);
     }
     table_print(&table);
-    table_close(&table);
+    ctl_table_close(&table);
 }
 
 /* Prints each distinct error once, with the first shard that has it. */

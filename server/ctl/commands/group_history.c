@@ -114,7 +114,7 @@ static void print(const json_t *history,
         terminal_print("\n");
         table_print(&table);
     }
-    table_close(&table);
+    ctl_table_close(&table);
 }
 
 enum ctl_status group_history_run(struct ctl *ctl, int argc, char **argv)

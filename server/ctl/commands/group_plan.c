@@ -30,7 +30,7 @@ static void print_members(const json_t *members, json_t *names)
         load_cell(&table, member, "load_after");
     }
     table_print(&table);
-    table_close(&table);
+    ctl_table_close(&table);
 }
 
 static void print_moves(const json_t *moves, json_t *names)
@@ -54,7 +54,7 @@ static void print_moves(const json_t *moves, json_t *names)
     }
     terminal_print("\n");
     table_print(&table);
-    table_close(&table);
+    ctl_table_close(&table);
 }
 
 static void print(const struct ctl *ctl, const json_t *plan, const char *group)

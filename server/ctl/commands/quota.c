@@ -57,7 +57,7 @@ enum ctl_status quota_list(struct ctl *ctl, int argc, char **argv)
             add_rows(&table, json_array_get(list, i));
         }
         table_print(&table);
-        table_close(&table);
+        ctl_table_close(&table);
     }
     json_decref(response);
     return CTL_OK;

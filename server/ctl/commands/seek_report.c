@@ -297,7 +297,7 @@ static void print_table(const char *group, const struct seek_rows *rows)
         }
     }
     table_print(&table);
-    table_close(&table);
+    ctl_table_close(&table);
 }
 
 struct owners_search {

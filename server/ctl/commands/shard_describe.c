@@ -164,7 +164,7 @@ static void print(const json_t *shard, json_t *names)
         }
     }
     table_print(&table);
-    table_close(&table);
+    ctl_table_close(&table);
     json_decref(placement);
     json_decref(start);
     json_decref(saved);

@@ -28,7 +28,7 @@ static void print(const json_t *found)
         table_cell(&table, ctl_text(group, "committed"));
     }
     table_print(&table);
-    table_close(&table);
+    ctl_table_close(&table);
 }
 
 enum ctl_status shard_holders_run(struct ctl *ctl, int argc, char **argv)

@@ -174,7 +174,7 @@ static void print(const struct listing *listing)
         add_row(&table, listing, partition);
     }
     table_print(&table);
-    table_close(&table);
+    ctl_table_close(&table);
 }
 
 static enum ctl_status fetch_and_print(struct client *client, const char *path)

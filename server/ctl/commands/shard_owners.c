@@ -59,7 +59,7 @@ static void print_table(const json_t *owners)
     }
     terminal_print("\n");
     table_print(&table);
-    table_close(&table);
+    ctl_table_close(&table);
 }
 
 void shard_owners_print(const json_t *history)

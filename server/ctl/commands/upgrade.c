@@ -33,7 +33,7 @@ static void print_nodes(const json_t *nodes)
         }
     }
     table_print(&table);
-    table_close(&table);
+    ctl_table_close(&table);
 }
 
 static const char *explain(struct levels levels)
