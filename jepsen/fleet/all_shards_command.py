@@ -8,6 +8,7 @@ With ignore-term it ignores stop events, so the process is killed with all its s
 import fcntl
 import json
 import os
+import socket
 import sys
 import threading
 import time
@@ -15,10 +16,13 @@ import time
 JOURNAL_PATH, WORKER, ON_STOP = sys.argv[1:]
 JOURNAL = os.open(JOURNAL_PATH, os.O_WRONLY | os.O_APPEND)
 ITEM_S = 0.4
+ROSTER = socket.socket(socket.AF_UNIX)
+ROSTER_LOCK = threading.Lock()
 
 
 def say(start, text):
-    os.write(sys.stdout.fileno(), f"{start['control']} {text}\n".encode())  # atomic in a pipe
+    with ROSTER_LOCK:
+        ROSTER.sendall(f"{start['control']} {text}\n".encode())
 
 
 def work(start, stop):
@@ -45,8 +49,9 @@ def work(start, stop):
 
 
 def main():
+    ROSTER.connect(os.environ["ROSTER_SOCKET"])
     stops = {}
-    for event in map(json.loads, sys.stdin):
+    for event in map(json.loads, ROSTER.makefile()):
         if event["event"] == "start":
             stop = stops[event["control"]] = threading.Event()
             threading.Thread(target=work, args=(event, stop)).start()

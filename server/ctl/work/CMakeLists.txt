@@ -3,6 +3,7 @@
 add_library(ctlwork STATIC
     assignment.c
     backoff.c
+    channel.c
     children.c
     command.c
     control.c
@@ -14,7 +15,6 @@ add_library(ctlwork STATIC
     environment.c
     failures.c
     flushes.c
-    input.c
     last_good.c
     lease.c
     lines.c
@@ -32,6 +32,7 @@ add_library(ctlwork STATIC
     shim_program.c
     shutdown.c
     signals.c
+    socket_file.c
     stall.c
     standby.c
     stats.c
@@ -41,6 +42,8 @@ add_library(ctlwork STATIC
     work.c
     worker.c
     ../../config/endpoint.c
+    ../../core/containers/hash.c
+    ../../core/containers/table.c
     ../../core/state/offsets/offset_metadata.c
     ../../system/entropy.c
     ../../system/exposition.c

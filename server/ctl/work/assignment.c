@@ -424,10 +424,8 @@ static void add_loads(struct worker *worker,
         }
         struct work_task *task = task_add(worker, shard, 0);
         const json_t *address = json_object_get(entry, "address");
-        struct copy copy;
-        copies_find(&worker->copies, shard, &copy);
         task->kind = kind;
-        task->is_ready = kind == TASK_WARMUP && copy.is_loaded;
+        task->is_ready = kind == TASK_WARMUP && copies_is_loaded(&worker->copies, shard);
         buf_append(&task->owner_address, json_string_value(address), json_string_length(address));
         load_offset(task, entry);
         note_task(occupancy, task);
@@ -476,12 +474,10 @@ static bool update_warmup(struct work_task *task, const json_t *response)
 static bool update_standby(struct work_task *task, const json_t *response)
 {
     const struct worker *worker = task->worker;
-    struct copy copy;
-    copies_find(&worker->copies, task->shard, &copy);
     bool is_announced = json_object_get(json_object_get(response, "prepare"), task->shard) != NULL;
     bool is_taken_over = json_object_get(worker->assignment, task->shard) != NULL;
     task_renew(task);
-    if (is_taken_over || (is_announced && copy.is_loaded)) {
+    if (is_taken_over || (is_announced && copies_is_loaded(&worker->copies, task->shard))) {
         /* The work, or a move that has a copy, waits for the end of this load but needs no result.
          */
         task->is_revoked = true;

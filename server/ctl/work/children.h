@@ -20,6 +20,10 @@ size_t children_kill(bool (*is_spared)(void *ctx, pid_t pid), void *ctx);
  * process that is being forked or reparented. */
 void children_signal_tree(int signal, pid_t spared_group);
 
+/* Whether [pid] is a live descendant of [ancestor], which must be a subreaper. It is also true if
+ * /proc hides a process on the way, as it may those of other users. */
+bool children_may_descend(pid_t pid, pid_t ancestor);
+
 /* Whether any descendant is foreign. */
 bool children_have_foreign(void);
 

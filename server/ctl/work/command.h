@@ -16,7 +16,7 @@ struct command_spec {
     char **argv;                /* of the command, ends with NULL */
     char **env;                 /* ends with NULL; all three are only read by command_start() */
     const struct rlimit *files; /* the limit on open files */
-    int input_fd;               /* the command's standard input; the caller closes its own copy */
+    int input_fd;               /* the command's standard input */
     int watchdog_fd; /* the write end of the watchdog's pipe, which the command inherits */
     int shim_fd;     /* from shim_program_open() */
     void *ctx;

@@ -6,7 +6,7 @@
 
 struct work_task;
 
-/* [control] is what [line] says. Returns false if the line is to be forwarded as output. */
+/* [control] is what [line] says. Returns false if the line had no effect. */
 [[nodiscard]] bool control_apply(struct work_task *task,
                                  struct span line,
                                  enum line_part part,

@@ -1,34 +1,65 @@
 #include "server/ctl/work/copies.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
+#include "server/core/containers/hash.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
 
 enum { DISCARDS_MAX = 8 };
 
+static uint64_t hash_of(const char *shard)
+{
+    return hash_of_span(span_from_cstr(shard));
+}
+
+static bool has_shard(const void *copy, const void *shard)
+{
+    return strcmp(((const struct copy *)copy)->shard, shard) == 0;
+}
+
+static struct copy *find(const struct copies *copies, const char *shard)
+{
+    return table_find(&copies->by_shard, hash_of(shard), has_shard, shard);
+}
+
+static void remove_copy(struct copies *copies, struct copy *copy)
+{
+    table_remove(&copies->by_shard, hash_of(copy->shard), copy);
+    TAILQ_REMOVE(&copies->all, copy, link);
+    free(copy->shard);
+    free(copy);
+}
+
 void copies_init(struct copies *copies)
 {
-    *copies = (struct copies){.by_shard = json_object(), .unwanted = json_object()};
+    *copies = (struct copies){0};
+    TAILQ_INIT(&copies->all);
 }
 
 void copies_close(struct copies *copies)
 {
-    json_decref(copies->by_shard);
-    json_decref(copies->unwanted);
+    struct copy *next;
+    for (struct copy *copy = TAILQ_FIRST(&copies->all); copy != nullptr; copy = next) {
+        next = TAILQ_NEXT(copy, link);
+        remove_copy(copies, copy);
+    }
+    table_close(&copies->by_shard);
 }
 
-bool copies_find(const struct copies *copies, const char *shard, struct copy *copy)
+const struct copy *copies_find(const struct copies *copies, const char *shard)
 {
-    const char *bytes = json_string_value(json_object_get(copies->by_shard, shard));
-    if (bytes == nullptr) {
-        *copy = (struct copy){0};
-        return false;
-    }
-    memcpy(copy, bytes, sizeof *copy);
-    return true;
+    return find(copies, shard);
+}
+
+bool copies_is_loaded(const struct copies *copies, const char *shard)
+{
+    const struct copy *copy = find(copies, shard);
+    return copy != nullptr && copy->is_loaded;
 }
 
 /* From 0.9 to 1. */
@@ -39,37 +70,39 @@ static double random_spread(void)
     return 1 - 0.1 * number / UINT16_MAX;
 }
 
+static struct copy *add_copy(struct copies *copies, const char *shard)
+{
+    struct copy *copy = memory_alloc(sizeof *copy);
+    *copy = (struct copy){.shard = memory_strdup(shard), .spread = random_spread()};
+    table_put(&copies->by_shard, hash_of(shard), copy);
+    TAILQ_INSERT_TAIL(&copies->all, copy, link);
+    return copy;
+}
+
 void copies_note_run(const struct work_task *task, bool has_succeeded)
 {
     struct copies *copies = &task->worker->copies;
-    struct copy copy;
-    if (!copies_find(copies, task->shard, &copy)) {
-        copy.spread = random_spread();
+    struct copy *copy = find(copies, task->shard);
+    if (copy == nullptr) {
+        copy = add_copy(copies, task->shard);
     }
-    copy.ended_ms = clock_boottime_ms();
-    copy.is_dropped = task->is_dropped;
+    copy->ended_ms = clock_boottime_ms();
+    copy->is_dropped = task->is_dropped;
     if (has_succeeded) {
-        copy.offset = task->offset;
-        copy.failures = 0;
-        copy.is_loaded = true;
+        copy->offset = task->offset;
+        copy->failures = 0;
+        copy->is_loaded = true;
     } else {
-        copy.offset = max(copy.offset, task->offset);
-        copy.failures++;
+        copy->offset = max(copy->offset, task->offset);
+        copy->failures++;
     }
-    json_object_set_new(copies->by_shard, task->shard,
-                        json_stringn_nocheck((const char *)&copy, sizeof copy));
 }
 
 void copies_unload(struct copies *copies)
 {
-    const char *shard;
-    json_t *value;
-    json_object_foreach(copies->by_shard, shard, value)
-    {
-        struct copy copy;
-        copies_find(copies, shard, &copy);
-        copy.is_loaded = false;
-        json_string_setn_nocheck(value, (const char *)&copy, sizeof copy);
+    struct copy *copy;
+    TAILQ_FOREACH (copy, &copies->all, link) {
+        copy->is_loaded = false;
     }
 }
 
@@ -78,64 +111,74 @@ static bool has_discard(const struct options *options)
     return options->discard != nullptr || options->warms_up;
 }
 
-/* Returns whether a task was added. [shard] may be the key of the copy, which this frees. */
-static bool discard(struct worker *worker, const char *shard)
+/* Frees the copy. Returns whether a task was added. */
+static bool discard(struct worker *worker, struct copy *copy)
 {
     bool has_command = has_discard(&worker->options);
     if (has_command) {
-        struct copy copy;
-        copies_find(&worker->copies, shard, &copy);
-        struct work_task *task = task_add(worker, shard, 0);
+        struct work_task *task = task_add(worker, copy->shard, 0);
         task->kind = TASK_DISCARD;
-        task->offset = copy.offset;
+        task->offset = copy->offset;
     }
-    json_object_del(worker->copies.by_shard, shard);
+    remove_copy(&worker->copies, copy);
     return has_command;
+}
+
+/* It may free the copy, or move it to the front. */
+static void update_copy(struct worker *worker,
+                        struct copy *copy,
+                        json_t *busy,
+                        const json_t *prepare)
+{
+    struct copies *copies = &worker->copies;
+    copy->is_unwanted = false;
+    if (json_object_get(busy, copy->shard) != nullptr) {
+        return;
+    }
+    const json_t *assigned = json_object_get(worker->assignment, copy->shard);
+    const json_t *entry = assigned != nullptr ? assigned : json_object_get(prepare, copy->shard);
+    if (entry == nullptr) {
+        if (!standby_is_listed(&worker->standby, copy->shard)) {
+            copy->is_unwanted = true;
+            TAILQ_REMOVE(&copies->all, copy, link);
+            TAILQ_INSERT_HEAD(&copies->all, copy, link);
+        }
+        return;
+    }
+
+    bool is_rewound = json_integer_value(json_object_get(entry, "offset")) < copy->offset;
+    if (is_rewound || copy->is_dropped) {
+        if (has_discard(&worker->options)) {
+            json_object_set_new(busy, copy->shard, json_integer(TASK_DISCARD));
+        }
+        discard(worker, copy);
+    } else if (assigned != nullptr) {
+        remove_copy(copies, copy);
+    }
 }
 
 void copies_update(struct worker *worker, json_t *busy, const json_t *prepare)
 {
-    struct copies *copies = &worker->copies;
-    json_object_clear(copies->unwanted);
-    const char *shard;
-    json_t *value;
-    void *next;
-    json_object_foreach_safe(copies->by_shard, next, shard, value)
-    {
-        if (json_object_get(busy, shard) != nullptr) {
-            continue;
-        }
-        const json_t *assigned = json_object_get(worker->assignment, shard);
-        const json_t *entry = assigned != nullptr ? assigned : json_object_get(prepare, shard);
-        if (entry == nullptr) {
-            if (!standby_is_listed(&worker->standby, shard)) {
-                json_object_set_new(copies->unwanted, shard, json_true());
-            }
-            continue;
-        }
-
-        struct copy copy;
-        copies_find(copies, shard, &copy);
-        bool is_rewound = json_integer_value(json_object_get(entry, "offset")) < copy.offset;
-        if (is_rewound || copy.is_dropped) {
-            if (has_discard(&worker->options)) {
-                json_object_set_new(busy, shard, json_integer(TASK_DISCARD));
-            }
-            discard(worker, shard);
-        } else if (assigned != nullptr) {
-            json_object_del(copies->by_shard, shard);
-        }
+    struct copy *next;
+    for (struct copy *copy = TAILQ_FIRST(&worker->copies.all); copy != nullptr; copy = next) {
+        next = TAILQ_NEXT(copy, link);
+        update_copy(worker, copy, busy, prepare);
     }
+}
+
+static bool is_to_discard(const struct worker *worker, const struct copy *copy)
+{
+    return copy != nullptr && (copy->is_unwanted || shutdown_has_begun(&worker->shutdown));
 }
 
 int64_t copies_tick(struct worker *worker, int64_t now_ms)
 {
     (void)now_ms;
-    struct copies *copies = &worker->copies;
+    bool is_stopping = shutdown_has_begun(&worker->shutdown);
+    struct copy *copy = TAILQ_FIRST(&worker->copies.all);
     /* A worker that joins again frees all tasks, so none may start while its member ends. */
-    bool may_start = shutdown_has_begun(&worker->shutdown) || worker->member.state == MEMBER_ACTIVE;
-    json_t *queue = shutdown_has_begun(&worker->shutdown) ? copies->by_shard : copies->unwanted;
-    if (!may_start || json_object_size(queue) == 0) {
+    bool may_start = is_stopping || worker->member.state == MEMBER_ACTIVE;
+    if (!may_start || !is_to_discard(worker, copy)) {
         return INT64_MAX;
     }
 
@@ -146,18 +189,16 @@ int64_t copies_tick(struct worker *worker, int64_t now_ms)
         }
         if (task->kind == TASK_DISCARD) {
             running++;
-        } else if (shutdown_has_begun(&worker->shutdown)) {
+        } else if (is_stopping) {
             return INT64_MAX; /* this run of --prepare may be that of any copy */
         }
     }
-    while (running < DISCARDS_MAX && json_object_size(queue) > 0) {
-        const char *shard = json_object_iter_key(json_object_iter(queue));
-        if (discard(worker, shard)) {
+    while (running < DISCARDS_MAX && is_to_discard(worker, copy)) {
+        struct copy *next = TAILQ_NEXT(copy, link);
+        if (discard(worker, copy)) {
             running++;
         }
-        if (queue == copies->unwanted) {
-            json_object_del(queue, shard);
-        }
+        copy = next;
     }
     return INT64_MAX;
 }

@@ -5,29 +5,36 @@
 
 #include <jansson.h>
 #include <stdint.h>
+#include <sys/queue.h>
+
+#include "server/core/containers/table.h"
 
 struct worker;
 struct work_task;
 
 struct copy {
+    TAILQ_ENTRY(copy) link;
+    char *shard;
     int64_t offset;   /* the highest that it may contain */
     int64_t ended_ms; /* when the last run ended */
     int64_t failures; /* consecutive ones */
     double spread;    /* of the refresh, so that copies that were loaded together drift apart */
     bool is_loaded;   /* some run has succeeded */
     bool is_dropped;  /* see work_task.is_dropped, of the last run */
+    bool is_unwanted; /* it waits for its turn to be discarded */
 };
 
 struct copies {
-    json_t *by_shard; /* each value is a string with the bytes of a struct copy */
-    json_t *unwanted; /* the shards whose copies wait for their turn to be discarded */
+    struct table by_shard;
+    TAILQ_HEAD(, copy) all; /* the unwanted ones come first */
 };
 
 void copies_init(struct copies *copies);
 void copies_close(struct copies *copies);
 
-/* Returns false if the shard has no copy. [*copy] is then all zero. */
-bool copies_find(const struct copies *copies, const char *shard, struct copy *copy);
+/* Returns null if the shard has no copy. */
+const struct copy *copies_find(const struct copies *copies, const char *shard);
+bool copies_is_loaded(const struct copies *copies, const char *shard);
 
 /* Call it when the task's run of --prepare has ended, for whatever reason. */
 void copies_note_run(const struct work_task *task, bool has_succeeded);

@@ -25,7 +25,8 @@ enum {
     SCHEDULED_TIMESTAMP,
     OWNER_ADDRESS,
     CURSOR,
-    START_TIMESTAMP
+    START_TIMESTAMP,
+    SOCKET
 };
 
 static const char *const names[ENVIRONMENT_OWN] = {
@@ -41,6 +42,7 @@ static const char *const names[ENVIRONMENT_OWN] = {
     [OWNER_ADDRESS] = "ROSTER_OWNER_ADDRESS",
     [CURSOR] = "ROSTER_CURSOR",
     [START_TIMESTAMP] = "ROSTER_START_TIMESTAMP_MS",
+    [SOCKET] = "ROSTER_SOCKET",
 };
 
 static char **inherited;
@@ -137,7 +139,8 @@ static void set_task(char **own, const struct options *options, const struct wor
 
 void environment_init(struct environment *environment,
                       const struct options *options,
-                      const struct work_task *task)
+                      const struct work_task *task,
+                      const char *socket_path)
 {
     size_t at = inherited_count;
     *environment = (struct environment){0};
@@ -147,6 +150,8 @@ void environment_init(struct environment *environment,
     own[GROUP] = entry(names[GROUP], options->group);
     if (task != NULL) {
         set_task(own, options, task);
+    } else {
+        own[SOCKET] = entry(names[SOCKET], socket_path);
     }
 
     for (size_t i = 0; i < ENVIRONMENT_OWN; i++) {

@@ -5,7 +5,7 @@
 struct options;
 struct work_task;
 
-enum { ENVIRONMENT_OWN = 12 };
+enum { ENVIRONMENT_OWN = 13 };
 
 struct environment {
     char **entries;             /* ends with NULL */
@@ -15,10 +15,11 @@ struct environment {
 /* Records the environment that commands inherit. Call it once, before cron_parse() changes TZ. */
 void environment_capture(void);
 
-/* [task] is NULL for the process of --all-shards. */
+/* The process of --all-shards has a [socket_path] instead of a [task]. The other is NULL. */
 void environment_init(struct environment *environment,
                       const struct options *options,
-                      const struct work_task *task);
+                      const struct work_task *task,
+                      const char *socket_path);
 void environment_close(struct environment *environment);
 
 #endif

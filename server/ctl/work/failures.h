@@ -8,7 +8,7 @@
 
 #include "rpc/base/span.h"
 
-enum { FAILURES_LINE_BYTES = 400 };
+enum { FAILURES_LINE_BYTES = 400, FAILURES_HOW_BYTES = 128 };
 
 /* Initialize with zeros. */
 struct failures {
@@ -16,7 +16,7 @@ struct failures {
     int64_t sent;                            /* the count in the last heartbeat */
     bool is_known;                           /* the leader may hold a count above 0 */
     char last_line[FAILURES_LINE_BYTES + 1]; /* of the running command's standard error */
-    char error[FAILURES_LINE_BYTES + 64];
+    char error[FAILURES_HOW_BYTES + sizeof ": " + FAILURES_LINE_BYTES];
 };
 
 /* Keeps the beginning of a line of standard error, unless it is empty. */

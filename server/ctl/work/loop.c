@@ -136,7 +136,7 @@ static int64_t tick_output(struct worker *worker, int64_t now_ms)
         reads &= !output_is_full(&worker->outputs[i]);
     }
     worker->is_output_blocked = !reads;
-    /* The last offset of a stopping command must get through before it is killed. */
+    /* A stopping command must get to its last offset before it is killed. */
     bool is_any_stopping = false;
     for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         is_any_stopping |= task->state == TASK_STOPPING;

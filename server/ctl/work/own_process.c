@@ -78,7 +78,7 @@ static const char *start(struct work_task *task)
 {
     struct worker *worker = task->worker;
     struct environment environment;
-    environment_init(&environment, &worker->options, task);
+    environment_init(&environment, &worker->options, task, nullptr);
     bool is_discard = task->kind == TASK_DISCARD;
     const char *script = is_discard ? worker->options.discard : worker->options.prepare;
     char *shell_argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char *)(uintptr_t)script, nullptr};

@@ -47,7 +47,8 @@ static bool is_valid(struct control_line control)
     return control.word != CONTROL_NONE && control.error == NULL;
 }
 
-bool prefix_is_misplaced(const struct prefix *prefix, struct span line)
+/* Whether a valid control line follows other text, such as a progress bar. */
+static bool is_misplaced(const struct prefix *prefix, struct span line)
 {
     struct span text = span_from_cstr(prefix->text);
     const uint8_t *start = memmem(line.data, line.len, text.data, text.len);
@@ -73,7 +74,7 @@ const char *prefix_advice(const struct prefix *prefix, struct span line, bool sa
         return "a line 'offset N' is only output; to save an offset, print '$ROSTER_CONTROL offset "
                "N', and pass that variable through sudo, ssh -tt or docker run";
     }
-    if (prefix_is_misplaced(prefix, line)) {
+    if (is_misplaced(prefix, line)) {
         return "$ROSTER_CONTROL counts only at the start of a line; end other output with a "
                "newline";
     }

@@ -18,9 +18,6 @@ void prefix_renew(struct prefix *prefix);
 /* Returns the first part of [line] that has the form of a prefix. It is empty if there is none. */
 struct span prefix_find(struct span line);
 
-/* Whether a valid control line follows other text, such as a progress bar. */
-bool prefix_is_misplaced(const struct prefix *prefix, struct span line);
-
 /* Returns advice if a line of output seems to be meant as a control line, and otherwise NULL. */
 const char *prefix_advice(const struct prefix *prefix, struct span line, bool saves_offsets);
 

@@ -12,22 +12,29 @@
 
 /* A process that has run this long is no longer failing. */
 constexpr int64_t HEALTHY_MS = 5000;
-/* A process usually closes its input by exiting. This leaves it time to say why. */
-constexpr int64_t LOST_INPUT_MS = 1000;
+/* A process usually closes its socket on its way out. This leaves it time to exit and say why. */
+constexpr int64_t LOST_SOCKET_MS = 5000;
 constexpr int64_t RETRY_MS = 10;
 
-static void on_line(void *ctx, int fd, struct span line, enum line_part part)
+static void on_output(void *ctx, int fd, struct span line, enum line_part part)
 {
     struct worker *worker = ctx;
     worker_note_news(worker, WORKER_NEWS_ROUTINE);
-    if (fd == STDOUT_FILENO && part != LINE_LATER_PIECE) {
-        if (shared_run_handle_line(worker, line, part)) {
-            return;
-        }
-    }
     worker_forward(worker, fd, nullptr, line);
     if (fd == STDERR_FILENO) {
         failures_note_line(&worker->process.failures, line);
+    } else if (part == LINE_WHOLE) {
+        shared_run_check_output(worker, line);
+    }
+}
+
+static void on_line(void *ctx, struct span line, enum line_part part)
+{
+    struct worker *worker = ctx;
+    worker_note_news(worker, WORKER_NEWS_ROUTINE);
+    worker->process.has_sent_line = true;
+    if (part != LINE_LATER_PIECE) {
+        shared_run_handle_line(worker, line, part);
     }
 }
 
@@ -59,14 +66,20 @@ static struct deadline earliest_deadline(const struct worker *worker)
     const struct work_task *task = earliest_run(worker);
     int64_t at_ms = task != nullptr ? task_kill_at_ms(task) : INT64_MAX;
     if (task == nullptr || process->end_by_ms <= at_ms) {
-        return (struct deadline){process->end_by_ms, process->has_lost_input
-                                                         ? "it has closed its standard input"
-                                                         : "the time for the shutdown is over"};
+        return (struct deadline){process->end_by_ms, process->end_reason};
     }
     if (at_ms == task->lease.kill_at_ms) {
         return (struct deadline){at_ms, "a shard's lease has ended before its work"};
     }
     return (struct deadline){at_ms, "a shard's work has not stopped within --stop-timeout"};
+}
+
+static void limit_life(struct shared_process *process, int64_t end_by_ms, const char *reason)
+{
+    if (end_by_ms < process->end_by_ms) {
+        process->end_by_ms = end_by_ms;
+        process->end_reason = reason;
+    }
 }
 
 /* Nothing gets SIGTERM. The process has had its stop events. A child that outlives it would seem to
@@ -110,32 +123,98 @@ static void check_deadline(struct worker *worker, int64_t now_ms)
 
 /* ---- The process ---- */
 
-static void note_failure(struct worker *worker, const char *how, int64_t now_ms)
+enum ending {
+    ENDING_EXPECTED, /* the worker or its supervisor has ended the process */
+    ENDING_CLEAN,    /* it has exited with 0 after some work, as to free its memory */
+    ENDING_FAILURE,
+};
+
+/* Returns the pause. */
+static int64_t schedule_restart(struct shared_process *process, int64_t now_ms)
 {
-    struct shared_process *process = &worker->process;
-    failures_add(&process->failures, how);
     int64_t pause_ms = backoff_next(&process->restarts);
     process->restart_at_ms = now_ms + pause_ms;
+    return pause_ms;
+}
+
+static void note_failure(struct shared_process *process, const char *how, int64_t now_ms)
+{
+    failures_add(&process->failures, how);
+    int64_t pause_ms = schedule_restart(process, now_ms);
     struct log_sentence error;
     log_event(LOG_LEVEL_WARN, "command_failed error=\"%s\" pause_ms=%lld",
               log_sentence(&error, span_from_cstr(process->failures.error)), (long long)pause_ms);
 }
 
-/* Whether the process was meant to end. Otherwise even the status 0 is a failure. */
-static bool is_end_expected(const struct shared_process *process, struct shim_report report)
+static bool has_connected(const struct shared_process *process)
+{
+    return channel_state(process->channel) != CHANNEL_LISTENING;
+}
+
+static bool has_exited_with_0(const struct shared_process *process, struct shim_report report)
+{
+    return report.status == 0 && has_connected(process) && !process->is_killed;
+}
+
+static enum ending ending_of(const struct shared_process *process,
+                             struct shim_report report,
+                             int64_t now_ms)
 {
     /* A supervisor may signal all processes of the service. */
     bool shares_our_signal =
         report.was_signalled && signals_stop_count() != process->stop_signals_before;
-    bool is_killed_for_another = process->is_killed && !process->has_lost_input;
-    return shares_our_signal || is_killed_for_another || process->is_input_ended;
+    bool is_killed_for_another = process->is_killed && !process->is_unreachable;
+    if (shares_our_signal || is_killed_for_another || process->has_last_event) {
+        return ENDING_EXPECTED;
+    }
+    /* The status alone is no proof. PHP's die(), for one, exits with 0. */
+    bool has_worked = process->has_sent_line || now_ms >= process->started_ms + HEALTHY_MS;
+    return has_worked && has_exited_with_0(process, report) ? ENDING_CLEAN : ENDING_FAILURE;
 }
 
-/* What a process has prepared is lost with it. */
-static void forget_loads(struct worker *worker)
+static void note_failed_exit(struct shared_process *process, const char *status, int64_t now_ms)
+{
+    char how[FAILURES_HOW_BYTES];
+    if (process->is_killed) {
+        snprintf(how, sizeof how, "the command was killed, since %s", process->end_reason);
+    } else if (!has_connected(process)) {
+        snprintf(
+            how, sizeof how,
+            "the command has not connected to the socket in ROSTER_SOCKET, and has ended with %s",
+            status);
+    } else {
+        snprintf(how, sizeof how, "the command has ended with %s", status);
+    }
+    note_failure(process, how, now_ms);
+}
+
+static void note_ending(struct shared_process *process,
+                        enum ending ending,
+                        struct shim_report report,
+                        int64_t now_ms)
+{
+    char status[24];
+    command_describe_status(report.status, status, sizeof status);
+    if (has_exited_with_0(process, report)) {
+        backoff_reset(&process->restarts);
+    }
+    if (ending == ENDING_FAILURE) {
+        note_failed_exit(process, status, now_ms);
+        return;
+    }
+    log_event(LOG_LEVEL_INFO, "command_ended %s", status);
+    if (ending == ENDING_CLEAN) {
+        process->failures.count = 0;
+        schedule_restart(process, now_ms);
+    }
+}
+
+/* What a process has loaded is lost with it. */
+static void forget_state(struct worker *worker)
 {
     copies_unload(&worker->copies);
     for (struct work_task *task = worker->tasks; task != nullptr; task = task->next) {
+        task->run.needs_unload = false;
         if (task->kind == TASK_WARMUP && task->is_ready) {
             task->is_ready = false;
             task->is_end_sent = false;
@@ -143,14 +222,17 @@ static void forget_loads(struct worker *worker)
     }
 }
 
-static void end_runs(struct worker *worker, int status, bool is_failure, int64_t now_ms)
+static void end_runs(struct worker *worker, int status, enum ending ending, int64_t now_ms)
 {
     struct span error = span_from_cstr(worker->process.failures.error);
     for (struct work_task *task = worker->tasks; task != nullptr; task = task->next) {
-        if (is_failure && task->state == TASK_RUNNING) {
+        bool ends_by_itself = ending == ENDING_CLEAN && task->kind == TASK_WORK;
+        if (ending == ENDING_FAILURE && task->state == TASK_RUNNING) {
             task_fail(task, error, now_ms);
         }
-        task_stop(task, now_ms);
+        if (!ends_by_itself) {
+            task_stop(task, now_ms);
+        }
         if (task->state != TASK_IDLE) {
             shared_run_end(task, status);
         }
@@ -161,61 +243,68 @@ static void on_end(void *ctx, struct shim_report report)
 {
     struct worker *worker = ctx;
     struct shared_process *process = &worker->process;
+    channel_drain(process->channel); /* the loop may see the end before the last offsets */
     int64_t now_ms = clock_boottime_ms();
     worker_note_news(worker, WORKER_NEWS_URGENT);
     check_deadline(worker, now_ms);
 
-    char status[24];
-    command_describe_status(report.status, status, sizeof status);
-    bool is_failure = !is_end_expected(process, report);
-    if (is_failure) {
-        char how[64];
-        snprintf(how, sizeof how, "the command has ended with %s", status);
-        note_failure(worker, process->is_killed ? "the command has closed its input" : how, now_ms);
-    } else {
-        log_event(LOG_LEVEL_INFO, "command_ended %s", status);
-    }
-    forget_loads(worker);
-    end_runs(worker, report.status, is_failure, now_ms);
+    enum ending ending = ending_of(process, report, now_ms);
+    note_ending(process, ending, report, now_ms);
+    forget_state(worker);
+    end_runs(worker, report.status, ending, now_ms);
 
     process->command = nullptr;
-    input_free(process->input);
-    process->input = nullptr;
-    json_decref(process->runs);
-    process->runs = nullptr;
+    channel_free(process->channel);
+    process->channel = nullptr;
+    table_close(&process->runs);
 }
 
 /* Returns 0 or a libuv code. */
 static int spawn(struct worker *worker)
 {
     struct shared_process *process = &worker->process;
-    int error;
-    int input_fd;
-    process->input = input_new(&worker->loop, &input_fd, &error);
-    if (process->input == nullptr) {
-        return error;
-    }
     struct environment environment;
-    environment_init(&environment, &worker->options, nullptr);
+    environment_init(&environment, &worker->options, nullptr, channel_path(process->channel));
     struct command_spec spec = {
         .argv = worker->options.argv,
         .env = environment.entries,
         .files = &worker->files,
-        .input_fd = input_fd,
+        .input_fd = worker->null_fd,
         .watchdog_fd = worker->watchdog.write_end,
         .shim_fd = worker->shim_fd,
         .ctx = worker,
-        .line = on_line,
+        .line = on_output,
         .end = on_end,
     };
+    int error;
     struct shim_deadlines deadlines = shim_deadlines_of(INT64_MAX);
     process->command = command_start(&worker->loop, &spec, &deadlines, &error);
     environment_close(&environment);
-    close(input_fd);
-    if (process->command == nullptr) {
-        input_free(process->input);
-    }
     return error;
+}
+
+static void start(struct worker *worker, int64_t now_ms)
+{
+    struct shared_process *process = &worker->process;
+    int error;
+    process->channel = channel_new(&worker->loop, on_line, worker, &error);
+    if (process->channel == nullptr) {
+        char how[FAILURES_HOW_BYTES];
+        snprintf(how, sizeof how, "cannot create a socket in $TMPDIR, /tmp or /dev/shm: %s",
+                 uv_strerror(error));
+        note_failure(process, how, now_ms);
+        return;
+    }
+    error = spawn(worker);
+    if (error != 0) {
+        channel_free(process->channel);
+        process->channel = nullptr;
+        note_failure(process, uv_strerror(error), now_ms);
+        return;
+    }
+    pid_t shim = command_shim_pid(process->command);
+    channel_admit(process->channel, shim);
+    log_event(LOG_LEVEL_INFO, "command_started shim=%d", (int)shim);
 }
 
 static int64_t start_if_due(struct worker *worker, int64_t now_ms)
@@ -239,29 +328,42 @@ static int64_t start_if_due(struct worker *worker, int64_t now_ms)
                      .max_ms = worker->options.restart_backoff_max_ms,
                      .next_ms = process->restarts.next_ms},
     };
-    int error = spawn(worker);
-    if (error != 0) {
-        note_failure(worker, uv_strerror(error), now_ms);
-        return now_ms;
-    }
-    process->runs = json_object();
-    log_event(LOG_LEVEL_INFO, "command_started shim=%d", (int)command_shim_pid(process->command));
+    start(worker, now_ms);
     return now_ms;
 }
 
-static void check_input(struct worker *worker, int64_t now_ms)
+static void check_shutdown(struct worker *worker, int64_t now_ms)
 {
     struct shared_process *process = &worker->process;
-    if (input_is_broken(process->input) && !process->has_lost_input) {
-        process->has_lost_input = true;
-        process->end_by_ms = min(process->end_by_ms, now_ms + LOST_INPUT_MS);
+    if (!shutdown_has_begun(&worker->shutdown)) {
+        return;
     }
-    if (shutdown_has_begun(&worker->shutdown)) {
-        process->end_by_ms = min(process->end_by_ms, now_ms + worker->options.stop_timeout_ms);
-        if (worker_is_done(worker)) {
-            process->is_input_ended = input_end(process->input);
-        }
+    limit_life(process, now_ms + worker->options.stop_timeout_ms,
+               "the time for the shutdown is over");
+    if (worker_is_done(worker)) {
+        process->has_last_event = channel_end(process->channel);
     }
+}
+
+/* Ends a process that nothing can tell to start or stop. Returns when to call it again. */
+static int64_t check_connection(struct worker *worker, int64_t now_ms)
+{
+    struct shared_process *process = &worker->process;
+    if (channel_state(process->channel) == CHANNEL_LOST && !process->has_last_event) {
+        process->is_unreachable = true;
+        limit_life(process, now_ms + LOST_SOCKET_MS, "it has closed its socket");
+    }
+    bool restarts_stalled = worker->options.restarts_stalled && worker->stall_threshold_ms > 0;
+    if (has_connected(process) || !restarts_stalled) {
+        return INT64_MAX;
+    }
+    int64_t stalled_at_ms = process->started_ms + worker->stall_threshold_ms;
+    if (now_ms < stalled_at_ms) {
+        return stalled_at_ms;
+    }
+    process->is_unreachable = true;
+    limit_life(process, now_ms, "it has not connected to the socket in ROSTER_SOCKET");
+    return INT64_MAX;
 }
 
 /* Returns when to call it again. */
@@ -292,15 +394,17 @@ int64_t shared_process_tick(struct worker *worker, int64_t now_ms)
 
     /* A tick of thousands of tasks may have taken a while. */
     check_deadline(worker, clock_boottime_ms());
+    int64_t connection_due_ms = INT64_MAX;
     if (!process->is_killed) {
-        check_input(worker, now_ms);
+        check_shutdown(worker, now_ms);
+        connection_due_ms = check_connection(worker, now_ms);
         bool has_deadline = update_deadline(worker);
         if (!has_deadline) {
             return now_ms + RETRY_MS;
         }
-        input_flush(process->input);
+        channel_flush(process->channel);
     }
     int64_t health_due_ms = check_health(process, now_ms);
     int64_t kill_due_ms = command_enforce_kill(process->command, process->kill_at_ms, now_ms);
-    return min(health_due_ms, kill_due_ms);
+    return min(connection_due_ms, min(health_due_ms, kill_due_ms));
 }

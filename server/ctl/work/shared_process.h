@@ -1,35 +1,38 @@
-/* The one process of --all-shards. It works on all shards, is told about them on its standard
- * input (shared_run.h), and runs from the start of the worker to its end, also without a shard.
+/* The one process of --all-shards. It works on all shards, is told about them over a socket
+ * (channel.h, shared_run.h), and runs from the start of the worker to its end, also without a
+ * shard.
  *
  * Its shim (shim.h) kills it at the earliest deadline of the work that it has not reported as
  * stopped. The shim has a run's deadline before the process can read that run's start. */
 #ifndef SERVER_CTL_WORK_SHARED_PROCESS_H
 #define SERVER_CTL_WORK_SHARED_PROCESS_H
 
-#include <jansson.h>
 #include <stdint.h>
 
+#include "server/core/containers/table.h"
 #include "server/ctl/work/backoff.h"
+#include "server/ctl/work/channel.h"
 #include "server/ctl/work/command.h"
 #include "server/ctl/work/failures.h"
-#include "server/ctl/work/input.h"
 
 struct worker;
 
 /* Initialize with zeros. */
 struct shared_process {
-    struct work_command *command; /* null: none runs, and there is no [input] or [runs] */
-    struct input *input;
-    json_t *runs; /* by prefix, the address of each task that has a run */
+    struct work_command *command; /* null: none runs, and [channel] is null too */
+    struct channel *channel;
+    struct table runs; /* the tasks that have a run, by their prefix */
     int64_t started_ms;
     int stop_signals_before; /* signals_stop_count() when it was started */
     int64_t kill_at_ms;      /* the deadline that the shim has */
     const char *kill_reason; /* for that deadline */
     bool is_deadline_unsent; /* the shim's socket was full */
     int64_t end_by_ms;       /* the deadline of the process itself, whatever it runs */
+    const char *end_reason;  /* for that deadline */
     bool is_killed;          /* [kill_at_ms] has passed */
-    bool has_lost_input;     /* it has closed its input, so nothing can tell it to stop */
-    bool is_input_ended;     /* the shutdown has closed its input */
+    bool is_unreachable;     /* it has closed its socket, or is given up for not connecting */
+    bool has_last_event;     /* the shutdown has ended its events */
+    bool has_sent_line;
     struct failures failures;
     struct backoff restarts;
     int64_t restart_at_ms;

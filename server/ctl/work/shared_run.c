@@ -3,25 +3,33 @@
 #include <string.h>
 
 #include "rpc/base/text_file.h"
+#include "server/core/containers/hash.h"
 #include "server/ctl/work/control.h"
 #include "server/ctl/work/runner.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
 #include "server/system/log/log.h"
 
+static const struct stall_cause unconnected = {
+    .location = "the start of the command, which has not connected to ROSTER_SOCKET",
+    .advice =
+        "the command must connect to the Unix socket in ROSTER_SOCKET, and read its events there",
+};
 static const struct stall_cause unread_start = {
     .location = "the start event, which the command has not read",
-    .advice = "the command must keep reading its standard input",
+    .advice = "the command must keep reading its socket",
 };
 static const struct stall_cause unconfirmed_stop = {
-    .location = "the stop event, which the command has not confirmed",
-    .advice = "the command must answer each stop event with the line 'CONTROL stopped'",
+    .location = "the stop event, which the command has not confirmed with a flushed line 'stopped'",
+    .advice =
+        "the command must answer each stop event on its socket with the event's control and ' "
+        "stopped', and flush that line",
 };
 static const struct stall_cause unanswered_prepare = {
     .location = "the prepare event, which the command has not answered",
     .advice =
-        "with --warm-up, the command must answer each prepare event with 'CONTROL ready', "
-        "or after its stop event with 'CONTROL stopped'",
+        "with --warm-up, the command must answer each prepare event with ready or failed, or after "
+        "its stop event with stopped, and flush that line",
 };
 
 /* ---- Events ---- */
@@ -74,49 +82,21 @@ static void answer_flushes(struct work_task *task, int64_t now_ms)
         flushes_fail(flushes, task->saved, task->reported,
                      "the lease is ending; the position may still be stored");
     }
-    while (!input_is_full(worker->process.input)) {
+    while (!channel_is_full(worker->process.channel)) {
         struct flush flush;
         if (!flushes_take(flushes, task->saved, &flush)) {
             break;
         }
-        input_put(worker->process.input, answer_new(task, flush));
+        channel_put(worker->process.channel, answer_new(task, flush));
     }
 }
 
 /* ---- Runs ---- */
 
-bool shared_run_must_wait(const struct work_task *task, int64_t now_ms)
+static bool has_prefix(const void *task, const void *prefix)
 {
-    const struct shared_process *process = &task->worker->process;
-    if (process->command != nullptr) {
-        return process->is_killed || input_is_full(process->input);
-    }
-    if (task->kind == TASK_DISCARD) {
-        return !shutdown_has_begun(
-            &task->worker->shutdown); /* then no process will come that it could wait for */
-    }
-    /* Each failure of the process must be one of each shard, so that these move to another worker.
-     * So work that the process has not tried is started in its back-off, only to fail. */
-    bool is_in_backoff = now_ms < process->restart_at_ms;
-    bool has_tried = task->started_ms >= process->started_ms;
-    bool is_to_fail = task->kind == TASK_WORK && is_in_backoff && !has_tried;
-    return !is_to_fail;
-}
-
-static const char *start(struct work_task *task)
-{
-    struct shared_process *process = &task->worker->process;
-    task->run = (struct shared_run){.is_silent = task->stall.checked_ms == 0};
-    if (process->command == nullptr) {
-        return task->kind == TASK_DISCARD ? nullptr : process->failures.error;
-    }
-    if (task->kind == TASK_DISCARD) {
-        input_put(process->input, json_pack("{ss ss}", "event", "discard", "shard", task->shard));
-        return nullptr;
-    }
-    task->run.first_event_end = input_put(process->input, first_event_new(task));
-    json_object_set_new(process->runs, task->prefix.text, json_integer((intptr_t)task));
-    return nullptr;
+    const char *text = ((const struct work_task *)task)->prefix.text;
+    return span_equal(span_from_cstr(text), *(const struct span *)prefix);
 }
 
 static struct work_task *find_task(const struct worker *worker, struct span prefix)
@@ -124,9 +104,7 @@ static struct work_task *find_task(const struct worker *worker, struct span pref
     if (prefix.len == 0) {
         return nullptr;
     }
-    const json_t *address =
-        json_object_getn(worker->process.runs, (const char *)prefix.data, prefix.len);
-    return (struct work_task *)(intptr_t)json_integer_value(address); /* NOLINT(*-no-int-to-ptr) */
+    return table_find(&worker->process.runs, hash_of_span(prefix), has_prefix, &prefix);
 }
 
 /* Silence is no stall in work that has never reported, except while it has a [cause]. */
@@ -140,19 +118,91 @@ static void set_stall_cause(struct work_task *task, const struct stall_cause *ca
     task->stall_cause = cause;
 }
 
+static bool must_wait(const struct work_task *task, int64_t now_ms)
+{
+    const struct shared_process *process = &task->worker->process;
+    if (process->command != nullptr) {
+        bool is_connected = channel_state(process->channel) == CHANNEL_CONNECTED;
+        return process->is_killed || !is_connected || channel_is_full(process->channel);
+    }
+    if (task->kind == TASK_DISCARD) {
+        /* In a shutdown, no process will come that it could wait for. */
+        return !shutdown_has_begun(&task->worker->shutdown);
+    }
+    /* Each failure of the process must be one of each shard, so that these move to another worker.
+     * So work that the process has not tried is started in its back-off, only to fail. */
+    bool is_in_backoff = process->failures.count > 0 && now_ms < process->restart_at_ms;
+    bool has_tried = task->started_ms >= process->started_ms;
+    bool is_to_fail = task->kind == TASK_WORK && is_in_backoff && !has_tried;
+    return !is_to_fail;
+}
+
+/* Null unless the process keeps work from starting. */
+static const struct stall_cause *cause_of_wait(const struct work_task *task)
+{
+    const struct channel *channel = task->worker->process.channel;
+    if (task->kind != TASK_WORK || channel == nullptr) {
+        return nullptr;
+    }
+    if (channel_state(channel) == CHANNEL_LISTENING) {
+        return &unconnected;
+    }
+    return channel_is_full(channel) ? &unread_start : nullptr;
+}
+
+bool shared_run_wait(struct work_task *task, int64_t now_ms)
+{
+    if (task->stall_cause == nullptr) {
+        task->run.is_silent = task->stall.checked_ms == 0;
+    }
+    set_stall_cause(task, cause_of_wait(task), now_ms);
+    return must_wait(task, now_ms);
+}
+
+static const char *start(struct work_task *task)
+{
+    struct shared_process *process = &task->worker->process;
+    task->run = (struct shared_run){.is_silent = task->stall.checked_ms == 0};
+    if (process->command == nullptr) {
+        return task->kind == TASK_DISCARD ? nullptr : process->failures.error;
+    }
+    if (task->kind == TASK_DISCARD) {
+        channel_put(process->channel,
+                    json_pack("{ss ss}", "event", "discard", "shard", task->shard));
+        return nullptr;
+    }
+    task->run.first_event_end = channel_put(process->channel, first_event_new(task));
+    task->run.needs_unload = task->kind == TASK_WORK;
+    table_put(&process->runs, hash_of_span(span_from_cstr(task->prefix.text)), task);
+    return nullptr;
+}
+
 void shared_run_end(struct work_task *task, int status)
 {
-    json_object_del(task->worker->process.runs, task->prefix.text);
+    if (task->kind != TASK_DISCARD) {
+        struct span prefix = span_from_cstr(task->prefix.text);
+        table_remove(&task->worker->process.runs, hash_of_span(prefix), task);
+    }
     flushes_close(&task->run.flushes);
     set_stall_cause(task, nullptr, clock_boottime_ms());
     task_end_run(task, (struct shim_report){.status = status});
+}
+
+void shared_run_unload(struct work_task *task)
+{
+    if (task->run.needs_unload) {
+        task->run.needs_unload = false;
+        channel_put(task->worker->process.channel,
+                    json_pack("{ss ss sI}", "event", "unload", "shard", task->shard, "owner_epoch",
+                              (json_int_t)task->owner_epoch));
+    }
 }
 
 static void send_stop(struct work_task *task)
 {
     if (!task->run.is_stop_sent) {
         task->run.is_stop_sent = true;
-        input_put(task->worker->process.input, event_new(task, "stop"));
+        channel_put(task->worker->process.channel, event_new(task, "stop"));
     }
 }
 
@@ -182,7 +232,7 @@ static int64_t tick(struct work_task *task, int64_t now_ms)
     }
     const struct stall_cause *old_cause = task->stall_cause;
     if (task->state == TASK_RUNNING) {
-        uint64_t read_bytes = input_read_bytes(task->worker->process.input);
+        uint64_t read_bytes = channel_read_bytes(task->worker->process.channel);
         bool is_unread = task->kind == TASK_WORK && read_bytes < task->run.first_event_end;
         set_stall_cause(task, is_unread ? &unread_start : nullptr, now_ms);
     } else {
@@ -204,20 +254,20 @@ const struct runner shared_run_runner = {.start = start, .update = update, .tick
 
 /* ---- Lines ---- */
 
-/* Returns false if the line only begins like a control line. */
-static bool log_late(struct span line, struct span prefix)
+static void log_ignored(enum log_level level, struct span line, const char *reason)
 {
     static struct log_rate rate;
-    enum control_word word = lines_parse_control(line, prefix).word;
-    if (word == CONTROL_NONE || word == CONTROL_UNKNOWN) {
-        return false;
-    }
-    /* A correct command also confirms the stop of a load that was given up. */
-    enum log_level level = word == CONTROL_STOPPED ? LOG_LEVEL_INFO : LOG_LEVEL_WARN;
     struct log_sentence text;
     log_limited(&rate, level, "control_line_ignored line=\"%s\" reason=\"%s\"",
-                log_sentence(&text, line), "no running work has this prefix; its start has ended");
-    return true;
+                log_sentence(&text, line), reason);
+}
+
+static void log_late(struct span line, struct span prefix)
+{
+    /* A correct command also confirms a stop that has crossed its answer to a load. */
+    bool is_harmless = lines_parse_control(line, prefix).word == CONTROL_STOPPED;
+    log_ignored(is_harmless ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, line,
+                "no running work has this prefix; its start has ended");
 }
 
 static void store_failure(struct work_task *task, struct span error)
@@ -280,23 +330,23 @@ static struct control_line parse(const struct work_task *task, struct span line)
     struct span rest = span_of(line.data + prefix.len, line.len - prefix.len);
     bool has_second_prefix = find_task(task->worker, prefix_find(rest)) != nullptr;
     if (has_second_prefix && control.word != CONTROL_FAILED) {
-        control.error = "the line is mixed with another; lock the output while writing a line";
+        control.error = "the line is mixed with another; lock the socket while writing a line";
     }
     return control;
 }
 
-static bool handle_control(struct work_task *task, struct span line, enum line_part part)
+static void handle_control(struct work_task *task, struct span line, enum line_part part)
 {
     struct control_line control = parse(task, line);
     bool is_well_formed = control.error == nullptr && part != LINE_UNTERMINATED;
     if (is_well_formed && control_is_run_word(control.word)) {
         if (apply_run_word(task, control)) {
-            return true;
+            return;
         }
     }
     if (task->kind != TASK_WORK) {
         control_log_ignored(task, line, "answer a prepare event with ready or failed");
-        return false;
+        return;
     }
 
     enum task_state old_state = task->state;
@@ -307,25 +357,29 @@ static bool handle_control(struct work_task *task, struct span line, enum line_p
     if (task->state != old_state) {
         worker_note_news(task->worker, WORKER_NEWS_URGENT);
     }
-    return is_applied;
 }
 
-bool shared_run_handle_line(struct worker *worker, struct span line, enum line_part part)
+void shared_run_handle_line(struct worker *worker, struct span line, enum line_part part)
 {
     line = text_file_skip_mark(line);
     struct span prefix = prefix_find(line);
     struct work_task *task = find_task(worker, prefix);
-    bool begins_with_prefix = prefix.len > 0 && prefix.data == line.data;
-    if (begins_with_prefix && task != nullptr) {
-        return handle_control(task, line, part);
+    if (prefix.len == 0 || prefix.data != line.data) {
+        log_ignored(LOG_LEVEL_WARN, line,
+                    "the control of an event must begin a line; write nothing else to the socket");
+    } else if (task == nullptr) {
+        log_late(line, prefix);
+    } else {
+        handle_control(task, line, part);
     }
-    if (begins_with_prefix) {
-        return log_late(line, prefix);
-    }
-    if (task != nullptr && prefix_is_misplaced(&task->prefix, line)) {
+}
+
+void shared_run_check_output(const struct worker *worker, struct span line)
+{
+    struct span prefix = prefix_find(line);
+    const struct work_task *task = find_task(worker, prefix);
+    if (task != nullptr && prefix.data == line.data) {
         control_log_ignored(task, line,
-                            "a control line must begin a line; lock the output, and do not let "
-                            "child processes write to it");
+                            "standard output is only passed on; write the line to the socket");
     }
-    return false;
 }

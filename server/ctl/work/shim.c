@@ -88,7 +88,7 @@ static bool start(struct shim *shim, char **argv)
         terminal_print_to(stderr, "cannot start a process: %s\n", strerror(errno));
         return false;
     }
-    close(SHIM_INPUT_FD); /* so that the worker learns when the command closes its input */
+    close(SHIM_INPUT_FD);
     setpgid(shim->command, shim->command); /* the command does so, too; one of them is first */
     return true;
 }

@@ -22,21 +22,21 @@ bool standby_is_listed(const struct standby *standby, const char *shard)
 
 static int64_t due_at_ms(const struct worker *worker, const char *shard)
 {
-    struct copy copy;
-    if (!copies_find(&worker->copies, shard, &copy)) {
+    const struct copy *copy = copies_find(&worker->copies, shard);
+    if (copy == nullptr) {
         return 0;
     }
-    if (copy.failures > 0) {
-        int64_t backoff_ms = (int64_t)BACKOFF_MS << min(copy.failures - 1, DOUBLINGS_MAX);
-        return copy.ended_ms + min(backoff_ms, BACKOFF_MAX_MS);
+    if (copy->failures > 0) {
+        int64_t backoff_ms = (int64_t)BACKOFF_MS << min(copy->failures - 1, DOUBLINGS_MAX);
+        return copy->ended_ms + min(backoff_ms, BACKOFF_MAX_MS);
     }
-    if (!copy.is_loaded) {
+    if (!copy->is_loaded) {
         return 0;
     }
     if (worker->standby.refresh_ms == 0) {
         return INT64_MAX;
     }
-    return copy.ended_ms + (int64_t)((double)worker->standby.refresh_ms * copy.spread);
+    return copy->ended_ms + (int64_t)((double)worker->standby.refresh_ms * copy->spread);
 }
 
 /* Returns the listed shards that are due, each with the time since when. */
@@ -122,9 +122,8 @@ void standby_report(struct worker *worker, json_t *heartbeat, int64_t now_ms)
     json_t *was_ready;
     json_object_foreach(standby->listed, shard, was_ready)
     {
-        struct copy copy;
-        copies_find(&worker->copies, shard, &copy);
-        bool is_ready = copy.is_loaded && copy.failures == 0;
+        const struct copy *copy = copies_find(&worker->copies, shard);
+        bool is_ready = copy != nullptr && copy->is_loaded && copy->failures == 0;
         if (is_ready != json_is_true(was_ready)) {
             json_object_set_new(standby->listed, shard, json_boolean(is_ready));
             json_object_set_new(standby->unacked, shard, json_boolean(is_ready));

@@ -36,7 +36,14 @@ const char *stats_unready_reason(const struct worker *worker)
         return "the worker is not ready, because its command has failed, and has not run for five "
                "seconds since; see its log";
     }
-    if (worker->process.input != NULL && input_is_neglected(worker->process.input)) {
+    if (!worker->options.has_all_shards) {
+        return NULL;
+    }
+    const struct channel *channel = worker->process.channel;
+    if (channel == NULL || channel_state(channel) == CHANNEL_LISTENING) {
+        return "the worker is not ready, because its command has not connected to ROSTER_SOCKET";
+    }
+    if (channel_is_neglected(channel)) {
         return "the worker is not ready, because its command has yet to read its first event";
     }
     return NULL;

@@ -29,6 +29,8 @@ constexpr int64_t BLOCKED_FAILURES = 3;
 
 static const char idle_advice[] =
     "a command that is only idle must print the line '$ROSTER_CONTROL alive'";
+static const char shared_idle_advice[] =
+    "the command must flush each line to its socket, and work that is only idle must send alive";
 static struct log_rate warning_rate;
 
 struct work_task *task_add(struct worker *worker, const char *shard, int64_t owner_epoch)
@@ -95,7 +97,7 @@ bool task_is_stopped(const struct work_task *task, int64_t now_ms)
     /* A kill reaches a command under sudo as SIGTERM. */
     const struct shared_process *process = &task->worker->process;
     bool is_killed =
-        process->command != NULL && now_ms >= process->kill_at_ms && !process->has_lost_input;
+        process->command != NULL && now_ms >= process->kill_at_ms && !process->is_unreachable;
     return task->state == TASK_STOPPING || !lease_is_valid(&task->lease, now_ms) || is_killed;
 }
 
@@ -140,9 +142,13 @@ static void warn_if_no_offset(const struct work_task *task)
     bool expects_offsets = task->worker->options.single == NULL;
     if (expects_offsets && !task->worker->has_checked_offsets) {
         task->worker->has_checked_offsets = true;
-        log_event(LOG_LEVEL_WARN, "no_offset shard=%s advice=\"%s\"", task->shard,
-                  "no offset was committed; if the command prints '$ROSTER_CONTROL offset N', "
-                  "it must flush its standard output after each line");
+        const char *advice =
+            task->worker->options.has_all_shards
+                ? "no offset was committed; if the command sends offsets, it must flush its socket "
+                  "after each line"
+                : "no offset was committed; if the command prints '$ROSTER_CONTROL offset N', "
+                  "it must flush its standard output after each line";
+        log_event(LOG_LEVEL_WARN, "no_offset shard=%s advice=\"%s\"", task->shard, advice);
     }
 }
 
@@ -463,9 +469,52 @@ static void repeat_before_leaving(struct work_task *task)
     }
 }
 
+static const char *stall_advice(const struct work_task *task)
+{
+    if (task->stall_cause != NULL) {
+        return task->stall_cause->advice;
+    }
+    return task->worker->options.has_all_shards ? shared_idle_advice : idle_advice;
+}
+
+static int64_t check_stall(struct work_task *task, int64_t now_ms)
+{
+    const struct worker *worker = task->worker;
+    struct stall *stall = &task->stall;
+    bool was_stalled = stall_is_detected(stall, worker->stall_threshold_ms);
+    int64_t due_ms =
+        stall_tick(stall, worker->stall_threshold_ms, !worker->is_output_blocked, now_ms);
+    bool is_new_stall = !was_stalled && stall_is_detected(stall, worker->stall_threshold_ms);
+    if (is_new_stall && !worker->is_output_blocked) {
+        log_limited(&warning_rate, LOG_LEVEL_WARN, "stalled shard=%s silent_ms=%lld advice=\"%s\"",
+                    task->shard, (long long)stall->silent_ms, stall_advice(task));
+    }
+    if (!worker->options.restarts_stalled || task->state != TASK_RUNNING) {
+        return due_ms;
+    }
+    if (stall_take_restart(stall, worker->stall_threshold_ms)) {
+        log_event(LOG_LEVEL_WARN, "restarting shard=%s silent_ms=%lld", task->shard,
+                  (long long)stall->silent_ms);
+        task_stop(task, now_ms);
+    }
+    return due_ms;
+}
+
+/* Nothing else may end a wait for the process of --all-shards, so it must show as a stall. */
+static int64_t tick_waiting(struct work_task *task, int64_t now_ms)
+{
+    if (task->stall_cause == NULL) {
+        return INT64_MAX;
+    }
+    return check_stall(task, now_ms);
+}
+
 static int64_t tick_idle(struct work_task *task, int64_t now_ms)
 {
     repeat_before_leaving(task);
+    if (task->is_revoked || shutdown_has_begun(&task->worker->shutdown)) {
+        shared_run_unload(task);
+    }
     if (task->kind == TASK_DISCARD) {
         /* It owns nothing, and must also run in a shutdown without a leader. */
         const struct options *options = &task->worker->options;
@@ -489,8 +538,10 @@ static int64_t tick_idle(struct work_task *task, int64_t now_ms)
         }
     }
 
-    if (task->worker->options.has_all_shards && shared_run_must_wait(task, now_ms)) {
-        return INT64_MAX;
+    if (task->worker->options.has_all_shards) {
+        if (shared_run_wait(task, now_ms)) {
+            return tick_waiting(task, now_ms);
+        }
     }
 
     /* The iteration began at [now_ms]. If its budget is spent, the next one follows at once. */
@@ -515,30 +566,6 @@ static int64_t check_health(struct work_task *task, int64_t now_ms)
     note_healthy_run(task);
     warn_if_no_offset(task);
     return INT64_MAX;
-}
-
-static int64_t check_stall(struct work_task *task, int64_t now_ms)
-{
-    const struct worker *worker = task->worker;
-    struct stall *stall = &task->stall;
-    bool was_stalled = stall_is_detected(stall, worker->stall_threshold_ms);
-    int64_t due_ms =
-        stall_tick(stall, worker->stall_threshold_ms, !worker->is_output_blocked, now_ms);
-    bool is_new_stall = !was_stalled && stall_is_detected(stall, worker->stall_threshold_ms);
-    if (is_new_stall && !worker->is_output_blocked) {
-        const char *advice = task->stall_cause != NULL ? task->stall_cause->advice : idle_advice;
-        log_limited(&warning_rate, LOG_LEVEL_WARN, "stalled shard=%s silent_ms=%lld advice=\"%s\"",
-                    task->shard, (long long)stall->silent_ms, advice);
-    }
-    if (!worker->options.restarts_stalled || task->state != TASK_RUNNING) {
-        return due_ms;
-    }
-    if (stall_take_restart(stall, worker->stall_threshold_ms)) {
-        log_event(LOG_LEVEL_WARN, "restarting shard=%s silent_ms=%lld", task->shard,
-                  (long long)stall->silent_ms);
-        task_stop(task, now_ms);
-    }
-    return due_ms;
 }
 
 /* When the lease ends without being renewed, the shim stops the command by itself. The worker then

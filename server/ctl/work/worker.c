@@ -37,5 +37,5 @@ bool worker_is_idle(const struct worker *worker)
 
 bool worker_is_done(const struct worker *worker)
 {
-    return worker_is_idle(worker) && json_object_size(worker->copies.by_shard) == 0;
+    return worker_is_idle(worker) && TAILQ_EMPTY(&worker->copies.all);
 }

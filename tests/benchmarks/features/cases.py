@@ -4,6 +4,8 @@ apart from objects named {new}, so any selection of cases can run."""
 import dataclasses
 import functools
 import json
+import shlex
+import sys
 
 from tests.benchmarks.features import actions as do
 from tests.benchmarks.features.measure import Amount, Case, State, each, never, once
@@ -22,7 +24,7 @@ from tests.benchmarks.features.steps import (
     workers,
     write,
 )
-from tests.harness import acls
+from tests.harness import acls, on_socket
 from tests.integration.libraries.projects import PROJECTS
 
 ROWS = 100  # of a table in the web UI
@@ -610,7 +612,8 @@ WORK = State(
     ],
 )
 # A command that answers each start with the offset 2, and each stop at once.
-ANSWER = r"""sed -u 's/.*"start".*"control": "\([^"]*\)".*/\1 offset 2/
+ON_SOCKET = shlex.join([sys.executable, on_socket.__file__])
+ANSWER = rf"""exec {ON_SOCKET} sed -u 's/.*"start".*"control": "\([^"]*\)".*/\1 offset 2/
     s/.*"stop".*"control": "\([^"]*\)".*/\1 stopped/'"""
 ALL_SHARDS = State(
     "shards in one process",

@@ -6,6 +6,7 @@ all_shards_counter.py MODE STEPS_FILE
 import contextlib
 import json
 import os
+import socket
 import subprocess
 import sys
 import threading
@@ -15,7 +16,8 @@ from pathlib import Path
 MODE = sys.argv[1]
 STEPS = os.open(sys.argv[2], os.O_WRONLY | os.O_APPEND)
 SCENARIO = Path(os.environ["SCENARIO"])
-OUTPUT_LOCK = threading.Lock()
+ROSTER = socket.socket(socket.AF_UNIX)
+ROSTER_LOCK = threading.Lock()
 
 
 def wait_until(condition):
@@ -35,8 +37,8 @@ class Run:
         self.stop = threading.Event()
 
     def say(self, text):
-        with OUTPUT_LOCK:
-            sys.stdout.write(f"{self.event['control']} {text}\n")
+        with ROSTER_LOCK:
+            ROSTER.sendall(f"{self.event['control']} {text}\n".encode())
 
     def file(self, suffix):
         return SCENARIO / f"{self.name}.{suffix}"
@@ -106,7 +108,7 @@ class Run:
 
     def spawning(self):
         self.step()
-        subprocess.call([SCENARIO / "tool", self.name], env={}, stdin=subprocess.DEVNULL)
+        subprocess.call([SCENARIO / "tool", self.name], env={})
 
     def failing(self):
         if self.offset >= 3:
@@ -183,9 +185,9 @@ def discard(name):
 
 
 def main():
-    sys.stdout.reconfigure(line_buffering=True)
+    ROSTER.connect(os.environ["ROSTER_SOCKET"])
     runs = {}
-    for event in map(json.loads, sys.stdin):
+    for event in map(json.loads, ROSTER.makefile()):
         if event["event"] in ("start", "prepare"):
             run = runs[event["control"]] = Run(event)
             target = run.work if event["event"] == "start" else run.load

@@ -3,17 +3,21 @@ what this mode shares with the libraries."""
 
 import json
 import os
+import re
+import shlex
 import signal
 import socket
 import subprocess
+import sys
 import time
 import urllib.error
 import urllib.request
 
+from tests.harness import on_socket
 from tests.harness.programs import ROSTERCTL
 from tests.integration.work import fixtures
 
-# It prints what the test writes to the FIFO "say", and notes its events.
+# It sends what the test writes to the FIFO "say", and notes its events.
 SPEAK = 'echo $$ >>"$T/pids"; cat "$T/say" & echo $! >>"$T/children"; '
 LISTEN = 'cat >>"$T/events"; '
 PUPPET = SPEAK + LISTEN + 'echo closed >"$T/input"'
@@ -21,15 +25,37 @@ SLOW_PUPPET = SPEAK + 'until [ -e "$T/read" ]; do sleep 0.1; done; ' + LISTEN
 A, B = "jobs/a", "jobs/b"
 
 
+def connected(script):
+    """A script that runs [script] with the socket as its input and output."""
+    return "exec " + shlex.join([sys.executable, "-IS", on_socket.__file__, "sh", "-c", script])
+
+
 class AllShards(fixtures.WorkTest):
-    def start(self, assignment, *options, script=PUPPET):
+    def launch(self, assignment, script, *options, **more):
         traces = f"{self.directory}/traces"
-        os.mkdir(traces)
+        os.makedirs(traces, exist_ok=True)
         os.mkfifo(f"{traces}/say")
         self.fifo = self.enterContext(open(f"{traces}/say", "r+b", buffering=0))
         self.coordinator.assign(assignment)
-        self.worker = self.work(script, "--all-shards", *options)
+        self.worker = self.work(script, "--all-shards", *options, **more)
         return self.worker
+
+    def start(self, assignment, *options, script=PUPPET):
+        return self.launch(assignment, connected(script), *options)
+
+    def new_probe(self):
+        """Returns an option for the worker, and a function that gets its readiness."""
+        with socket.create_server(("127.0.0.1", 0)) as unused:
+            address = f"127.0.0.1:{unused.getsockname()[1]}"
+
+        def probe():
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            try:
+                return opener.open(f"http://{address}/readyz").read().decode()
+            except urllib.error.HTTPError as error:
+                return error.read().decode()
+
+        return f"--metrics-address={address}", probe
 
     def pids(self):
         return self.worker.wait_trace("pids").split()
@@ -198,7 +224,7 @@ class LongSession(AllShards):
         other = self.event("start", B)["control"]
         self.say(self.event("start"), f"cursor page-2{other} offset 3")
         self.say(self.event("stop"), "stopped")
-        self.assertIn("lock the output", self.wait_sent("failures")["last_error"])
+        self.assertIn("lock the socket", self.wait_sent("failures")["last_error"])
         self.assertEqual(self.coordinator.offsets, {})
 
     def test_a_byte_order_mark_and_crlf_are_accepted(self):
@@ -272,7 +298,7 @@ class LongSession(AllShards):
         self.wait_heartbeats()
         self.assertNotIn("stalled", self.coordinator.of("heartbeat")[-1].body)
 
-    def test_a_shutdown_stops_the_shards_before_the_input_closes(self):
+    def test_a_shutdown_stops_the_shards_before_the_events_end(self):
         exit_gate = '; until [ -e "$T/exit" ]; do sleep 0.1; done'
         worker = self.start({A: 5}, script=PUPPET + exit_gate)
         self.event("start")
@@ -292,15 +318,16 @@ class LongSession(AllShards):
         self.assertIn("command_ended status=0", worker.log())
         self.assertEqual(len(self.coordinator.of("leave")), 1)
 
-    def test_a_process_that_ignores_the_end_of_its_input_is_killed(self):
+    def test_a_process_that_ignores_the_end_of_its_events_is_killed(self):
         worker = self.start({}, "--stop-timeout=300ms", script=SPEAK + "exec sleep 999")
         (pid,) = self.pids()
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
         self.assertFalse(fixtures.alive(pid))
 
-    def test_each_exit_is_a_failure_of_every_shard(self):
-        self.start({A: 5, B: 6}, "--restart-backoff-max=50ms", script="echo no database >&2")
+    def test_an_exit_without_any_work_is_a_failure_of_every_shard(self):
+        script = "read -r event; echo no database >&2"
+        self.start({A: 5, B: 6}, "--restart-backoff-max=50ms", script=script)
         for shard in A, B:
             self.wait(
                 lambda shard=shard: any(f["count"] >= 3 for f in self.sent("failures", shard)),
@@ -308,24 +335,56 @@ class LongSession(AllShards):
             )
             self.assertIn("status=0: no database", self.wait_sent("failures", shard)["last_error"])
 
-    def test_a_process_that_closes_its_input_fails(self):
-        self.start({A: 5}, script='exec <&-; echo closed >"$T/input"; exec sleep 999')
-        self.worker.wait_trace("input")
-        self.coordinator.assign({A: 5, B: 6})
-        self.assertIn("closed its input", self.wait_sent("failures")["last_error"])
+    def test_an_exit_with_0_after_some_work_is_no_failure(self):
+        script = """read -r event; control=${event#*'"control": "'}; echo >>"$T/runs"
+            echo "${control%%'"'*} offset $(wc -l <"$T/runs")" """
+        worker = self.start({A: 5}, script=script)
+        self.wait(lambda: self.coordinator.offsets.get(A, 0) >= 4, "too few runs")
+        self.assertEqual(self.sent("failures"), [])
+        self.assertEqual(set(re.findall(r"pause_ms=(\d+)", worker.log())), {"500"})
+
+    def test_the_status_0_resets_the_back_off(self):
+        script = 'read -r event; echo >>"$T/runs"; [ $(wc -l <"$T/runs") = 3 ]'
+        worker = self.start({A: 5}, script=script)
+        worker.wait_log("command_failed", count=3)
+        self.assertIn('status=0" pause_ms=500', worker.log())
+
+    def test_a_process_that_closes_its_socket_fails(self):
+        self.start({A: 5}, script="read -r event; exec sleep 999 <&- >&-")
+        self.assertIn("closed its socket", self.wait_sent("failures")["last_error"])
+
+    def test_each_owner_epoch_is_unloaded_once_after_its_last_stop(self):
+        node = self.coordinator
+        worker = self.start({A: 5})
+        self.say(self.event("start"), "stopped")
+        self.event("start", number=2)
+        node.assign({A: 9})
+        self.say(self.event("stop"), "stopped")
+        self.event("start", number=3)
+        worker.signal(signal.SIGTERM)
+        self.say(self.event("stop", number=2), "stopped")
+        self.assertEqual(worker.wait(), 0)
+        events = map(json.loads, worker.trace("events").splitlines())
+        self.assertEqual(
+            [f"{event['event']} {event.get('owner_epoch', '')}".strip() for event in events],
+            ["start 5", "start 5", "stop", "unload 5", "start 9", "stop", "unload 9"],
+        )
+        self.assertEqual(self.event("unload"), {"event": "unload", "shard": A, "owner_epoch": 5})
+
+    def test_the_advice_for_a_stall_names_flushing(self):
+        self.coordinator.extra = {"stall_threshold_ms": 200}
+        worker = self.start({A: 5, B: 6})
+        self.say(self.event("start"), "alive")
+        self.event("start", B)
+        self.coordinator.assign({A: 5})
+        for shard in A, B:
+            advice = f"stalled shard={shard} .*flush"
+            self.wait(lambda advice=advice: re.search(advice, worker.log()), "no advice")
+        self.assertNotIn("ROSTER_CONTROL", worker.log())
 
     def start_probed(self, assignment, script=PUPPET):
-        with socket.create_server(("127.0.0.1", 0)) as unused:
-            address = f"127.0.0.1:{unused.getsockname()[1]}"
-
-        def probe():
-            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-            try:
-                return opener.open(f"http://{address}/readyz").read().decode()
-            except urllib.error.HTTPError as error:
-                return error.read().decode()
-
-        return self.start(assignment, f"--metrics-address={address}", script=script), probe
+        option, probe = self.new_probe()
+        return self.start(assignment, option, script=script), probe
 
     def test_a_process_that_has_read_no_event_is_unready(self):
         worker, probe = self.start_probed({A: 5}, script=SLOW_PUPPET)
@@ -338,7 +397,7 @@ class LongSession(AllShards):
     def test_a_spare_is_unready_while_its_process_fails(self):
         worker, probe = self.start_probed({})
         worker.wait_log("joined")
-        self.assertEqual(probe(), "ok\n")
+        self.wait(lambda: probe() == "ok\n", "it is unready")
         os.kill(int(self.pids()[0]), signal.SIGKILL)
         worker.wait_log("command_failed")
         self.assertIn("its command has failed", probe())
@@ -464,7 +523,7 @@ class Leases(AllShards):
         time.sleep(node.valid_ms / 1000)
         node.deny = 0
         self.assertEqual(self.event("start", number=2)["offset"], 4)
-        self.assertEqual(len(self.pids()), 1)
+        self.assertEqual((len(self.pids()), self.events("unload")), (1, []))
 
     def test_the_end_of_the_lease_kills_unconfirmed_work(self):
         node = self.coordinator
