@@ -243,7 +243,9 @@ def stuck(harness: Harness) -> None:
         raise Violation("poll", "A sends no long poll while its work waits.")
     hanging.unlink()
     scene.worker.await_shards(5, "prepare")
-    harness.wait(lambda: count() == 0, "prepare", "A reports the end of the failures")
+    scene.worker.await_heartbeats(ROUNDS, "prepare")
+    if count() != 0:
+        raise Violation("prepare", "A has not reported the end of the failures.")
 
 
 @scenario
