@@ -154,7 +154,8 @@ class WorkTest(unittest.TestCase):
         self.coordinator.close()
         for worker in self.workers:
             self.assertIsNone(CRASH_REPORT.search(worker.log()), worker.log())
-        shutil.rmtree(self.directory)
+        # The command of a killed worker may still write a last file.
+        shutil.rmtree(self.directory, ignore_errors=True)
 
     def work(self, script, *options, host="127.0.0.1", **more):
         worker = Worker(

@@ -273,11 +273,13 @@ class LongSession(AllShards):
         node.extra = {"stall_threshold_ms": 200}
         shards = {f"jobs/{number}": 5 for number in range(3000)}
         self.start(shards, script=SLOW_PUPPET)
-        stalls = self.wait(
-            lambda: [e.body["stalled"] for e in node.of("heartbeat") if "stalled" in e.body],
-            "no stall",
-        )
-        self.assertIn("has not read", next(iter(stalls[0].values()))["location"])
+
+        def count_unread():
+            stalls = node.of("heartbeat")[-1].body.get("stalled", {}).values()
+            return sum("has not read" in stall["location"] for stall in stalls)
+
+        self.worker.wait_log("started shard")
+        self.wait(count_unread, "no stall")
         self.wait_heartbeats()
 
         node.assign({})
@@ -344,10 +346,9 @@ class LongSession(AllShards):
         self.assertEqual(set(re.findall(r"pause_ms=(\d+)", worker.log())), {"500"})
 
     def test_the_status_0_resets_the_back_off(self):
-        script = 'read -r event; echo >>"$T/runs"; [ $(wc -l <"$T/runs") = 3 ]'
+        script = 'read -r event; echo >>"$T/runs"; [ $(wc -l <"$T/runs") -ge 3 ]'
         worker = self.start({A: 5}, script=script)
-        worker.wait_log("command_failed", count=3)
-        self.assertIn('status=0" pause_ms=500', worker.log())
+        worker.wait_log('status=0" pause_ms=500')
 
     def test_a_process_that_closes_its_socket_fails(self):
         self.start({A: 5}, script="read -r event; exec sleep 999 <&- >&-")
@@ -372,15 +373,21 @@ class LongSession(AllShards):
         self.assertEqual(self.event("unload"), {"event": "unload", "shard": A, "owner_epoch": 5})
 
     def test_the_advice_for_a_stall_names_flushing(self):
+        self.check_advice(lambda start: self.say(start, "alive"))
+
+    def test_the_advice_for_an_unconfirmed_stop_names_flushing(self):
+        self.check_advice(lambda _: self.coordinator.assign({}))
+
+    def check_advice(self, cause_stall):
+        self.start({A: 5})
+        start = self.event("start")
+        self.wait_heartbeats()  # so that a slow start is not the stall
         self.coordinator.extra = {"stall_threshold_ms": 200}
-        worker = self.start({A: 5, B: 6})
-        self.say(self.event("start"), "alive")
-        self.event("start", B)
-        self.coordinator.assign({A: 5})
-        for shard in A, B:
-            advice = f"stalled shard={shard} .*flush"
-            self.wait(lambda advice=advice: re.search(advice, worker.log()), "no advice")
-        self.assertNotIn("ROSTER_CONTROL", worker.log())
+        self.wait_heartbeats()
+        cause_stall(start)
+        self.worker.wait_log("stalled shard=")
+        self.assertRegex(self.worker.log(), "stalled shard=.*flush")
+        self.assertNotIn("ROSTER_CONTROL", self.worker.log())
 
     def start_probed(self, assignment, script=PUPPET):
         option, probe = self.new_probe()
