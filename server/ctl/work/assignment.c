@@ -7,6 +7,7 @@
 #include "server/system/clock.h"
 #include "server/system/log/log.h"
 
+static const struct backoff load_retries = {.first_ms = 1000, .max_ms = 10000};
 static struct log_rate error_log;
 
 static int64_t number_of(const json_t *object, const char *key)
@@ -68,6 +69,10 @@ static enum assignment_urgency urgency_of(const struct worker *worker, const str
         return ASSIGNMENT_URGENT;
     }
     if (flushes_await_commit(&task->run.flushes, task->saved)) {
+        return ASSIGNMENT_URGENT;
+    }
+    /* Nobody serves the shard until this report has moved it. */
+    if (task->failures.count >= FAILURES_TO_MOVE && task->failures.sent < FAILURES_TO_MOVE) {
         return ASSIGNMENT_URGENT;
     }
     if (task->reported > task->sent) {
@@ -283,7 +288,7 @@ static void handle_commit_result(struct work_task *task, const json_t *response)
         task->saved = task->sent;
         if (has_sent_finish) {
             log_event(LOG_LEVEL_INFO, "finished shard=%s", task->shard);
-            task->failures.count = 0;
+            failures_end_series(&task->failures);
             task->worker->stats.has_succeeded = true;
         }
         return;
@@ -328,8 +333,18 @@ static void load_offset(struct work_task *task, const json_t *entry)
     struct span metadata = offset_metadata_encode(
         &arena, time_ms, span_of(json_string_value(text), json_string_length(text)));
     task->offset = number_of(entry, "offset");
+    task->metadata.len = 0;
     buf_append(&task->metadata, metadata.data, metadata.len);
     arena_close(&arena);
+}
+
+/* Tells a load where to find its shard. */
+static void set_source(struct work_task *task, const json_t *entry)
+{
+    const json_t *address = json_object_get(entry, "address");
+    task->owner_address.len = 0;
+    buf_append(&task->owner_address, json_string_value(address), json_string_length(address));
+    load_offset(task, entry);
 }
 
 /* The shards that have tasks. Each value is the task's kind. */
@@ -356,6 +371,9 @@ static void update_blocker(struct occupancy *occupancy, struct work_task *task)
         task_block(task, json_integer_value(kind) == TASK_DISCARD ? "discard" : "prepare");
     } else {
         task_unblock(task);
+    }
+    if (kind == NULL && assignment_has(task)) {
+        copies_hand_over(task);
     }
     note_task(occupancy, task);
 }
@@ -423,11 +441,10 @@ static void add_loads(struct worker *worker,
             continue;
         }
         struct work_task *task = task_add(worker, shard, 0);
-        const json_t *address = json_object_get(entry, "address");
         task->kind = kind;
+        task->restarts = load_retries;
         task->is_ready = kind == TASK_WARMUP && copies_is_loaded(&worker->copies, shard);
-        buf_append(&task->owner_address, json_string_value(address), json_string_length(address));
-        load_offset(task, entry);
+        set_source(task, entry);
         note_task(occupancy, task);
     }
 }
@@ -439,7 +456,7 @@ static void add_tasks(struct worker *worker, struct occupancy *occupancy, json_t
     if (shutdown_has_begun(&worker->shutdown)) {
         return;
     }
-    /* Work gets its copy first, since a copy that is ahead of it must be discarded. */
+    /* The copies come first, since one that is ahead of its work must be discarded. */
     copies_update(worker, occupancy->busy, json_object_get(response, "prepare"));
     for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         if (task->blocker != NULL) {
@@ -466,8 +483,13 @@ static void drop_if_unwanted(struct work_task *task, const json_t *response)
 /* These three return whether the task remains. */
 static bool update_warmup(struct work_task *task, const json_t *response)
 {
+    const json_t *entry = json_object_get(json_object_get(response, "prepare"), task->shard);
     task_renew(task); /* it owns nothing, so any lease will do */
-    task->is_revoked |= json_object_get(json_object_get(response, "prepare"), task->shard) == NULL;
+    bool is_assigned = json_object_get(task->worker->assignment, task->shard) != NULL;
+    task->is_revoked |= entry == NULL || is_assigned;
+    if (task->state == TASK_IDLE && !task_is_over(task)) {
+        set_source(task, entry); /* the last attempt may have failed since its owner was gone */
+    }
     return !task->is_revoked || !task_is_over(task);
 }
 

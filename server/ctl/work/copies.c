@@ -79,7 +79,7 @@ static struct copy *add_copy(struct copies *copies, const char *shard)
     return copy;
 }
 
-void copies_note_run(const struct work_task *task, bool has_succeeded)
+void copies_note_run(const struct work_task *task, enum load_result result)
 {
     struct copies *copies = &task->worker->copies;
     struct copy *copy = find(copies, task->shard);
@@ -88,13 +88,27 @@ void copies_note_run(const struct work_task *task, bool has_succeeded)
     }
     copy->ended_ms = clock_boottime_ms();
     copy->is_dropped = task->is_dropped;
-    if (has_succeeded) {
+    if (result == LOAD_SUCCEEDED) {
         copy->offset = task->offset;
+        copy->misses = 0;
         copy->failures = 0;
         copy->is_loaded = true;
     } else {
         copy->offset = max(copy->offset, task->offset);
+        copy->misses++;
+    }
+    if (result == LOAD_FAILED) {
         copy->failures++;
+    }
+}
+
+void copies_hand_over(struct work_task *task)
+{
+    struct copies *copies = &task->worker->copies;
+    struct copy *copy = find(copies, task->shard);
+    if (copy != nullptr) {
+        task->failures.failed_loads = copy->failures;
+        remove_copy(copies, copy);
     }
 }
 
@@ -152,8 +166,6 @@ static void update_copy(struct worker *worker,
             json_object_set_new(busy, copy->shard, json_integer(TASK_DISCARD));
         }
         discard(worker, copy);
-    } else if (assigned != nullptr) {
-        remove_copy(copies, copy);
     }
 }
 

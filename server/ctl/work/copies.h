@@ -12,12 +12,15 @@
 struct worker;
 struct work_task;
 
+enum load_result { LOAD_SUCCEEDED, LOAD_FAILED, LOAD_CANCELLED };
+
 struct copy {
     TAILQ_ENTRY(copy) link;
     char *shard;
     int64_t offset;   /* the highest that it may contain */
     int64_t ended_ms; /* when the last run ended */
-    int64_t failures; /* consecutive ones */
+    int64_t misses;   /* consecutive runs that have not succeeded */
+    int64_t failures; /* those of them that were not cancelled */
     double spread;    /* of the refresh, so that copies that were loaded together drift apart */
     bool is_loaded;   /* some run has succeeded */
     bool is_dropped;  /* see work_task.is_dropped, of the last run */
@@ -37,14 +40,17 @@ const struct copy *copies_find(const struct copies *copies, const char *shard);
 bool copies_is_loaded(const struct copies *copies, const char *shard);
 
 /* Call it when the task's run of --prepare has ended, for whatever reason. */
-void copies_note_run(const struct work_task *task, bool has_succeeded);
+void copies_note_run(const struct work_task *task, enum load_result result);
+
+/* Gives the shard's copy, if it has one, to work that is no longer blocked. */
+void copies_hand_over(struct work_task *task);
 
 /* The process that had the copies has ended. They must be loaded again, and a discard may still
  * have to remove what it has left on a disk. */
 void copies_unload(struct copies *copies);
 
 /* Decides about the copies of the shards that are not in [busy], which has the kind of each shard's
- * task. It hands over those of assigned shards, and adds the discards for which work must wait. */
+ * task. It adds the discards for which work must wait. */
 void copies_update(struct worker *worker, json_t *busy, const json_t *prepare);
 
 /* Starts the discards that are due. Returns when to call it again. */

@@ -27,13 +27,20 @@ void failures_add(struct failures *failures, const char *how)
 {
     json_t *line = json_string(failures->last_line); /* NULL unless it is UTF-8 */
     bool has_line = json_string_length(line) > 0;
-    failures->count++;
+    failures->count += 1 + failures->failed_loads;
+    failures->failed_loads = 0;
     if (has_line) {
         snprintf(failures->error, sizeof failures->error, "%s: %s", how, failures->last_line);
     } else {
         snprintf(failures->error, sizeof failures->error, "%s", how);
     }
     json_decref(line);
+}
+
+void failures_end_series(struct failures *failures)
+{
+    failures->count = 0;
+    failures->failed_loads = 0;
 }
 
 json_t *failures_report(struct failures *failures, int64_t owner_epoch)

@@ -46,7 +46,7 @@ static void forward_signal(void *ctx, int number)
     struct worker *worker = ctx;
     size_t count = 0;
     for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
-        /* The signal would end the shell of --prepare, and any exit of that means ready. */
+        /* The signal would end the shell of --prepare, and so make the load fail. */
         if (task->command != NULL && task->kind == TASK_WORK) {
             command_signal(task->command, number);
             count++;

@@ -26,8 +26,8 @@ static int64_t due_at_ms(const struct worker *worker, const char *shard)
     if (copy == nullptr) {
         return 0;
     }
-    if (copy->failures > 0) {
-        int64_t backoff_ms = (int64_t)BACKOFF_MS << min(copy->failures - 1, DOUBLINGS_MAX);
+    if (copy->misses > 0) {
+        int64_t backoff_ms = (int64_t)BACKOFF_MS << min(copy->misses - 1, DOUBLINGS_MAX);
         return copy->ended_ms + min(backoff_ms, BACKOFF_MAX_MS);
     }
     if (!copy->is_loaded) {
@@ -69,7 +69,8 @@ static size_t running_loads(const struct worker *worker, int64_t now_ms)
         /* A load that has outlasted the timeout may hang, and must not block the others. */
         bool is_overdue = task->state != TASK_IDLE &&
                           now_ms >= task->started_ms + worker->options.prepare_timeout_ms;
-        if (is_load && !task_is_over(task) && !is_overdue) {
+        bool is_in_backoff = now_ms < task->restart_at_ms;
+        if (is_load && !task_is_over(task) && !is_overdue && !is_in_backoff) {
             count++;
         }
     }
@@ -123,7 +124,7 @@ void standby_report(struct worker *worker, json_t *heartbeat, int64_t now_ms)
     json_object_foreach(standby->listed, shard, was_ready)
     {
         const struct copy *copy = copies_find(&worker->copies, shard);
-        bool is_ready = copy != nullptr && copy->is_loaded && copy->failures == 0;
+        bool is_ready = copy != nullptr && copy->is_loaded && copy->misses == 0;
         if (is_ready != json_is_true(was_ready)) {
             json_object_set_new(standby->listed, shard, json_boolean(is_ready));
             json_object_set_new(standby->unacked, shard, json_boolean(is_ready));

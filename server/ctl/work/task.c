@@ -25,7 +25,6 @@ enum { HEALTHY_MS = 60000, HEALTHY_WITH_PROGRESS_MS = 5000 };
 /* Work that is blocked for this long counts as failing, since a load may hang on the former owner.
  * The count begins at that with which the leader moves a shard. */
 constexpr int64_t BLOCKED_MS = 5000;
-constexpr int64_t BLOCKED_FAILURES = 3;
 
 static const char idle_advice[] =
     "a command that is only idle must print the line '$ROSTER_CONTROL alive'";
@@ -127,7 +126,7 @@ static int64_t tick_blocked(struct work_task *task, int64_t now_ms)
     if (task->failures.count == 0) {
         log_limited(&warning_rate, LOG_LEVEL_WARN, "blocked shard=%s reason=\"%s\"", task->shard,
                     error);
-        task->failures.count = BLOCKED_FAILURES - 1;
+        task->failures.count = FAILURES_TO_MOVE - 1;
     }
     failures_add(&task->failures, error);
     task->blocked_fails_ms = now_ms + BLOCKED_MS;
@@ -152,23 +151,36 @@ static void warn_if_no_offset(const struct work_task *task)
     }
 }
 
+static void log_failed_load(const struct work_task *task, const char *how)
+{
+    if (task->kind == TASK_WARMUP) {
+        log_event(LOG_LEVEL_WARN, "prepare_failed shard=%s %s", task->shard, how);
+    } else {
+        static struct log_rate rate; /* thousands may keep failing for one reason */
+        log_limited(&rate, LOG_LEVEL_WARN, "prepare_failed shard=%s %s", task->shard, how);
+    }
+}
+
 static void end_prepare(struct work_task *task, int status)
 {
+    int64_t now_ms = clock_boottime_ms();
     char how[24] = "status=failed";
     if (!task->has_failed) {
         command_describe_status(status, how, sizeof how);
     }
-    bool has_failed = task->has_failed || status != 0;
-    task->is_ready = task->has_failed || !task_is_stopped(task, clock_boottime_ms());
-    copies_note_run(task, task->is_ready && !has_failed);
-    if (!task->is_ready) {
+    if (task_is_stopped(task, now_ms) && !task->has_failed) {
         log_event(LOG_LEVEL_INFO, "prepare_stopped shard=%s %s", task->shard, how);
-    } else if (has_failed && task->kind == TASK_STANDBY) {
-        static struct log_rate rate; /* thousands may keep failing for one reason */
-        log_limited(&rate, LOG_LEVEL_WARN, "prepare_failed shard=%s %s", task->shard, how);
+        copies_note_run(task, LOAD_CANCELLED);
+    } else if (task->has_failed || status != 0) {
+        log_failed_load(task, how);
+        copies_note_run(task, LOAD_FAILED);
+        /* A standby's next attempt is a new task: see standby.c. */
+        task->is_ready = task->kind == TASK_STANDBY;
+        task->restart_at_ms = now_ms + backoff_next(&task->restarts);
     } else {
-        log_event(has_failed ? LOG_LEVEL_WARN : LOG_LEVEL_INFO, "prepared shard=%s %s", task->shard,
-                  how);
+        log_event(LOG_LEVEL_INFO, "prepared shard=%s %s", task->shard, how);
+        copies_note_run(task, LOAD_SUCCEEDED);
+        task->is_ready = true;
     }
     task->state = TASK_IDLE;
 }
@@ -242,7 +254,7 @@ static int64_t healthy_at_ms(const struct work_task *task)
 
 static void note_healthy_run(struct work_task *task)
 {
-    task->failures.count = 0;
+    failures_end_series(&task->failures);
     task->worker->stats.has_succeeded = true;
     backoff_reset(&task->restarts);
 }
@@ -265,7 +277,7 @@ static void count_result(struct work_task *task, const struct ending *ending, in
             warn_if_no_offset(task);
         }
     } else {
-        task->failures.count = 0;
+        failures_end_series(&task->failures);
         task->worker->stats.has_succeeded = true;
     }
 }

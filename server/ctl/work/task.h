@@ -11,9 +11,9 @@
  * finish with the last offset. The leader then revokes the shard, or rejects, which restarts the
  * command. The line is ignored if the command has already been told to stop.
  *
- * The other kinds of task run --prepare or --discard once, for a shard that this member does not
- * work on. A shard has at most one of them. While it has one, its work is *blocked* and does not
- * start, so the shard's commands never overlap.
+ * The other kinds of task run --prepare or --discard, for a shard that this member does not work
+ * on. Only a warm-up is repeated if it fails. A shard has at most one such task. While it has one,
+ * its work is *blocked* and does not start, so the shard's commands never overlap.
  *
  * With --all-shards, "the command" of a task is its part of one process: see runner.h. */
 #ifndef CTL_WORK_TASK_H

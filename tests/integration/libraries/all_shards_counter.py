@@ -72,8 +72,6 @@ class Run:
         marker = self.file("preparing")
         marker.write_text(f"{self.offset} {self.event['owner_address']}\n")
         wait_until(lambda: not marker.exists())
-        if self.name == "erin":
-            raise OSError("erin cannot be prepared")
         return "ready"
 
     def load_copy(self):
@@ -129,6 +127,8 @@ class Run:
                 raise OSError("it was told to fail")
             self.say("alive")
 
+    broken = flaky
+
     def hanging(self):
         if self.offset == 0 and self.name in ("alice", "dave"):
             self.step()
@@ -180,7 +180,7 @@ class Run:
 def discard(name):
     if MODE == "prepare":
         (SCENARIO / f"{name}.discarded").touch()
-    elif MODE == "standby":
+    elif MODE in ("standby", "broken"):
         note_copy("discard", name)
 
 

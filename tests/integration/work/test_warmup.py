@@ -10,14 +10,14 @@ FOREVER = "while :; do sleep 0.05; done"
 class Warmup(fixtures.WorkTest):
     session_ms = 300_000  # no session ends here
 
-    def test_a_failed_warmup_counts_as_ready_and_saves_nothing(self):
+    def test_a_warmup_runs_once_and_saves_nothing(self):
         self.coordinator.prepare = {"jobs/0": {"offset": 7, "text": "t", "address": None}}
         worker = self.work(
             FOREVER,
             "--cron=@daily",
             "--prepare",
             "echo $ROSTER_CONTROL offset 9; "
-            "echo $ROSTER_OFFSET $ROSTER_TEXT $ROSTER_OWNER_EPOCH >>$T/w; false",
+            "echo $ROSTER_OFFSET $ROSTER_TEXT $ROSTER_OWNER_EPOCH >>$T/w",
         )
         self.wait(
             lambda: (
@@ -31,6 +31,31 @@ class Warmup(fixtures.WorkTest):
         )
         self.assertEqual((worker.trace("w"), self.coordinator.offsets), ("7 t", {}))
         self.assertEqual(self.coordinator.of("heartbeat")[0].body["prepare_timeout_ms"], 60000)
+
+    def test_a_failed_warmup_is_retried_with_the_present_owner(self):
+        node = self.coordinator
+        node.prepare = {"jobs/0": {"offset": 7, "address": "gone:80"}}
+        load = "echo $ROSTER_OFFSET $ROSTER_OWNER_ADDRESS >$T/w; [ $ROSTER_OFFSET = 8 ]"
+        worker = self.work(FOREVER, "--prepare", load)
+        worker.wait_log("prepare_failed shard=jobs/0 status=1", count=2)
+        self.assertFalse(any("ready" in event.body for event in node.of("heartbeat")))
+        node.prepare = {"jobs/0": {"offset": 8, "address": "next:80"}}
+        self.wait(lambda: node.of("heartbeat")[-1].body.get("ready"), "not ready")
+        self.assertEqual(worker.trace("w"), "8 next:80")
+
+    def test_a_cancelled_warmup_is_no_failure_of_the_work(self):
+        node = self.coordinator
+        node.prepare = {"jobs/0": {}}
+        worker = self.work("exit 1", "--prepare", "echo >$T/w; exec sleep 999")
+        worker.wait_trace("w")
+        with node.lock:
+            node.prepare = {}
+            node.assign({"jobs/0": 1})
+        reports = self.wait(
+            lambda: [e.body["failures"] for e in node.of("heartbeat") if "failures" in e.body],
+            "no failure",
+        )
+        self.assertEqual(reports[0]["jobs/0"]["count"], 1)
 
     def test_an_early_assignment_stops_the_warmup_before_the_work_starts(self):
         self.coordinator.prepare = {"jobs/0": {}}
