@@ -78,7 +78,6 @@ PLAN = {
     57: ("workers", "kill-leader"),
     58: ("workers", "kill-leader"),
     59: ("workers", "kill-leader"),
-    67: ("deposed", ""),
     80: ("gateway", "kill-leader"),
     99: ("crash", "kill-leader,partition-random,flaky-loss,isolate-leader,restart-storm"),
 }

@@ -3,6 +3,9 @@
 A plain partition does not show whether it confirms them. Its reads then wait behind a write that
 never commits, or it steps down before its successor has written anything. So this fault keeps the
 writes away, and lets delayed acknowledgements postpone the step-down.
+
+That takes over a second, after which each read gets an entry. So this fault tests that path. A
+round that confirms too early shows only in the simulation, which freezes a leader with its clocks.
 """
 
 import time
