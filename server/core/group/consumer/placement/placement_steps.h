@@ -193,7 +193,7 @@ void placement_retain(const struct placement_run *run);
 void placement_write_former(const struct placement_run *run);
 /* Ends step 15. Keeps, moves and adds standbys, given [planned]. */
 void placement_choose_standbys(const struct placement_run *run);
-/* Step 16. Resets [planned] to [standby] or [target] for the moves that must wait for a warm-up,
+/* Step 16. Resets [planned] to [target] or [standby] for the moves that must wait for a warm-up,
  * and lists them in the plan for step 3 of the next job. */
 void placement_defer_moves(const struct placement_run *run);
 

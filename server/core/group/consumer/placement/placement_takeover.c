@@ -1,7 +1,7 @@
 /* The end of step 4 of placement_steps.h gives shards to their standbys (standbys.h).
  *
  * A standby is made [current], so that the assignor leaves the shard there. If the balance or a
- * spare needs the shard elsewhere, the standby still runs it during the warm-up for that move. */
+ * spare needs a shard without an owner elsewhere, the standby still runs it during the warm-up. */
 #include "server/core/group/consumer/placement/placement_steps.h"
 
 static bool needs_takeover(const struct placement_run *run, const struct placed_shard *shard)

@@ -42,28 +42,26 @@ void placement_resume_moves(const struct placement_run *run)
     }
 }
 
-/* The member that can run a moving shard during its warm-up, or NO_MEMBER. It keeps the shard in
- * addition to its planned ones, and so needs [room]. */
+/* The member that runs a moving shard until its planned owner is ready, or NO_MEMBER if it moves
+ * now. That member keeps the shard in addition to its planned ones, and so needs [room]. */
 static int32_t interim_owner(const struct placement_run *run,
                              const struct placed_shard *shard,
                              const int32_t *room)
 {
+    /* A running owner waits even for a standby, which may be in the middle of a refresh. Its work
+     * would not start before that load has ended. */
+    bool is_running = shard->target != NO_MEMBER && !run->members[shard->target].is_away;
+    if (is_running && room[shard->target] > 0) {
+        return shard->target;
+    }
+
+    const struct plan_standbys *standbys = run->job->plan->standbys;
+    if (standbys == NULL || placement_set_has(run, &standbys[shard->planned].ready, shard)) {
+        return NO_MEMBER;
+    }
     /* A pin names its member, and a suspect may have been kept away from the standby. */
     bool may_use_standby = shard->standby != NO_MEMBER && !shard->is_pinned && !shard->is_suspect;
-    if (may_use_standby && room[shard->standby] > 0) {
-        return shard->standby;
-    }
-    bool is_running = shard->target != NO_MEMBER && !run->members[shard->target].is_away;
-    return is_running && room[shard->target] > 0 ? shard->target : NO_MEMBER;
-}
-
-static bool is_ready(const struct placement_run *run, const struct placed_shard *shard)
-{
-    const struct plan_standbys *standbys = run->job->plan->standbys;
-    if (standbys != NULL && placement_set_has(run, &standbys[shard->planned].ready, shard)) {
-        return true;
-    }
-    return placement_set_has(run, &run->members[shard->planned].ready, shard);
+    return may_use_standby && room[shard->standby] > 0 ? shard->standby : NO_MEMBER;
 }
 
 /* When the shard moves to its planned owner at the latest. */
@@ -109,7 +107,8 @@ void placement_defer_moves(const struct placement_run *run)
         }
 
         int64_t due_ms = move_due_ms(run, shard);
-        if (due_ms <= run->job->placement->now_ms || is_ready(run, shard)) {
+        bool is_ready = placement_set_has(run, &run->members[shard->planned].ready, shard);
+        if (due_ms <= run->job->placement->now_ms || is_ready) {
             continue;
         }
 

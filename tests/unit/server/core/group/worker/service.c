@@ -118,7 +118,7 @@ static void report(int worker, struct worker_heartbeat_request *request)
     request->failures = failures;
     for (int32_t i = 0; i < service.shards_count; i++) {
         struct service_copy *copy = &from->copies[i];
-        if (copy->is_preparing && copy->is_loaded) {
+        if (copy->is_preparing && copy->is_loaded && !from->is_refreshing) {
             ready[request->ready_count++] = numbered("t/s", i);
         }
         if (copy->is_listed && (from->must_report || copy->is_loaded != copy->is_reported)) {

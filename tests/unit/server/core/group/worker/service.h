@@ -19,6 +19,7 @@ struct service_worker {
     bool is_running, is_draining, is_drained;
     bool is_slow;          /* it loads nothing */
     bool is_failing;       /* its work fails three times at once, and then once a second */
+    bool is_refreshing;    /* it loads its copies again, and so is not ready for a move */
     bool ignores_standbys; /* as a client that does not know them */
     int64_t version, standby_version;
     int32_t standby_items; /* in its heartbeats and their responses so far */

@@ -68,6 +68,43 @@ Test(standbys, a_crash_or_a_drain_moves_each_shard_once_to_its_standby)
     cr_assert_eq(service.counts.cold_starts, 0);
 }
 
+static void set_refreshing(bool is_refreshing)
+{
+    for (int i = 0; i < service.workers_count; i++) {
+        service.workers[i].is_refreshing = is_refreshing;
+    }
+}
+
+Test(standbys, a_drain_waits_for_a_refresh_and_a_crash_does_not)
+{
+    begin(60, 3);
+    set_refreshing(true);
+    service.workers[A].is_draining = true;
+    SERVICE_EXPECT("20 20 20");
+    service.workers[B].is_refreshing = false;
+    SERVICE_EXPECT("10 30 20");
+    service_stop(A, 0);
+    SERVICE_EXPECT("30 30");
+    cr_assert_eq(service.counts.cold_starts, 0);
+}
+
+Test(standbys, a_move_between_staying_members_waits_for_a_refresh)
+{
+    begin(12, 2);
+    set_refreshing(true);
+    int standby = service_standby_of(0);
+    struct span shard = SPAN_LITERAL("t/s0");
+    struct span member = span_from_cstr(standby == A ? "w0" : "w1");
+    fixture_policy((struct group_policy_request){
+        .kind = POLICY_PIN, .shards = &shard, .shards_count = 1, .member = member});
+    service_settle();
+    cr_assert_neq(service.owner[0], standby);
+    set_refreshing(false);
+    service_settle();
+    cr_assert_eq(service.owner[0], standby);
+    cr_assert_eq(service.counts.cold_starts, 0);
+}
+
 Test(standbys, takeovers_are_warm_after_the_loss_of_a_worker_or_a_rack)
 {
     begin(3000, 30);
