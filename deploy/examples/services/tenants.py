@@ -37,7 +37,10 @@ states: dict[tuple[str, int], State] = {}  # by shard and owner epoch
 
 def prepare(shard: roster.IncomingShard) -> None:
     state = State()
-    state.catch_up(shard.name, shard.offset)  # stands for minutes of reading
+    for booking in bookings(shard.name)[: shard.offset]:  # stands for minutes of reading
+        if not shard.is_pending():
+            return  # the work may be waiting, and gets the previous copy
+        state.apply(booking)
     prepared[shard.id] = state  # a refresh replaces the old copy
 
 

@@ -82,6 +82,9 @@ class Scene:
         (harness.folder / "copies").touch()
         self.worker: Worker = harness.worker(self.node).start(mode).await_shards(shard_count)
 
+    def kills_loads(self) -> bool:
+        return self.harness.is_supervisor and not self.harness.has_one_process
+
     def calls(self, name: str) -> list[str]:
         lines = (self.harness.folder / "copies").read_text().splitlines()
         return [line.split()[0] for line in lines if line.endswith(f" {name}")]
@@ -177,7 +180,7 @@ def reload(harness: Harness) -> None:
     harness.wait(lambda: "hanging" in scene.calls("erin"), "standby", "A refreshes again")
     scene.await_calls("grace", "prepare", "hanging")
     scene.await_ready(erin=True, grace=False)
-    is_killed = harness.is_supervisor and not harness.has_one_process
+    is_killed = scene.kills_loads()
     for name in "erin", "grace":
         if is_killed:
             scene.assign(name)
@@ -190,6 +193,31 @@ def reload(harness: Harness) -> None:
     scene.await_calls("grace", "prepare", "hanging", *([] if is_killed else ["loaded"]))
     if "discard" in scene.calls("erin"):
         raise Violation("standby", "A has discarded a copy that its work has got.")
+
+
+@scenario
+def refreshing(harness: Harness) -> None:
+    """A move is announced during a refresh. The shard is ready only when no load of it runs."""
+    scene = Scene(harness)
+    node, a = scene.node, scene.worker
+    hanging = harness.folder / "hang"
+    node.send(["erin"], refresh_ms=100)
+    scene.await_ready(erin=True)
+    hanging.touch()
+    harness.wait(lambda: "hanging" in scene.calls("erin"), "standby", "A refreshes")
+    node.announced = ids(["erin"])
+    a.await_heartbeats(2 * ROUNDS, "standby")
+    if not scene.kills_loads():
+        if any(a.sent("ready")):
+            raise Violation("standby", "A reports erin as ready while it still loads it.")
+        scene.await_ready(erin=True)  # The old copy can still serve a takeover.
+
+    hanging.unlink()
+    harness.wait(lambda: node.announced in a.sent("ready"), "standby", "erin is ready")
+    calls = scene.calls("erin")
+    a.await_heartbeats(2 * ROUNDS, "standby")
+    if scene.calls("erin") != calls:
+        raise Violation("standby", "A loads a shard that it has reported as ready.")
 
 
 @scenario

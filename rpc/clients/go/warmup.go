@@ -72,6 +72,10 @@ type warmup struct {
 
 func (w *warmup) isUsable() bool { return w.isLoaded && !w.isDropped }
 
+// isReadyForMove is false during a refresh. The work would have to wait for that, so the old owner
+// keeps the shard.
+func (w *warmup) isReadyForMove() bool { return w.isUsable() && w.phase == idle }
+
 // retryAt returns when the back-off ends. That doubles with each failed load.
 func (w *warmup) retryAt(limit time.Duration) time.Duration {
 	if w.failures == 0 {
@@ -141,7 +145,7 @@ func (m *member) reportWarmups(body *heartbeatRequest) {
 	}
 	body.PrepareTimeoutMs = m.prepareTimeout().Milliseconds()
 	for id := range m.lastResponse.Prepare {
-		if w := m.warmups[id]; w != nil && w.isUsable() {
+		if w := m.warmups[id]; w != nil && w.isReadyForMove() {
 			body.Ready = append(body.Ready, id)
 		}
 	}

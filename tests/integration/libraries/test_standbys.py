@@ -155,6 +155,28 @@ def test_a_shard_moves_on_from_a_standby_whose_refresh_hangs(group, counter):
         (heir.folder / "hang").unlink()
 
 
+def test_a_draining_owner_works_on_while_its_standby_refreshes(group, counter):
+    if str(counter[0]).endswith("work_counter"):
+        pytest.skip("rosterctl work kills such a load")
+    group.start_cluster(1, "a")
+    owner = group.start_worker(mode="drain")
+    wait_until(owner.worked_on, TIMEOUT_S, "nobody works")
+    heir = group.start_worker()
+    group.set(standbys=1, standby_refresh_ms=200)
+    group.await_copies(a=True)
+    (heir.folder / "hang").touch()
+    try:
+        wait_until(lambda: "hanging" in heir.calls("a"), TIMEOUT_S, "no refresh")
+        owner.process.terminate()
+        wait_until(lambda: owner.heartbeats[-1].get("draining"), TIMEOUT_S, "no drain")
+        for _ in range(3):
+            heir.next_heartbeats()
+        assert not any(each.get("released") or each.get("leaving") for each in owner.heartbeats)
+    finally:
+        (heir.folder / "hang").unlink()
+    wait_until(heir.worked_on, TIMEOUT_S, "the shard does not move")
+
+
 def test_a_sync_carries_requirements(group, counter):
     if str(counter[0]).endswith("work_counter"):
         pytest.skip("rosterctl work has no sync")

@@ -30,6 +30,11 @@ class Copy {
     return this.isLoaded && !this.isDropped;
   }
 
+  // The work would have to wait for a running refresh, so the old owner keeps the shard.
+  isReadyForMove() {
+    return this.isUsable() && this.phase === 'idle';
+  }
+
   // When the back-off ends. That doubles with each failed load.
   retryAt(maxBackoffMs) {
     if (this.failures === 0) {
@@ -90,7 +95,7 @@ exports.Warmup = class Warmup {
 
   // The field `ready` of a heartbeat.
   readyIds() {
-    const ids = Object.keys(this.announced).filter((id) => this.copies.get(id)?.isUsable());
+    const ids = Object.keys(this.announced).filter((id) => this.copies.get(id)?.isReadyForMove());
     return ids.length > 0 ? ids : undefined;
   }
 

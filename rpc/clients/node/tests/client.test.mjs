@@ -219,7 +219,7 @@ test('the documented client has each effect once', async (t) => {
       try {
         return await fetch(targets.shift() + path, { method: 'POST', redirect: 'manual' });
       } catch (error) {
-        throw error.cause?.code === 'ECONNREFUSED' ? new NotOwnerError() : error;
+        throw error.cause?.syscall === 'connect' ? new NotOwnerError() : error;
       }
     }
     return router.call('bots/alice', send, { timeoutMs: Infinity });

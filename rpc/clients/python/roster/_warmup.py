@@ -153,7 +153,9 @@ class Warmup:
         return [shard_id for shard_id in self.announced if self.is_ready(shard_id)]
 
     def is_ready(self, shard_id: str) -> bool:
-        return shard_id in self.copies and self.copies[shard_id].is_usable()
+        """The work would have to wait for a running refresh, so the old owner keeps the shard."""
+        copy = self.copies.get(shard_id)
+        return copy is not None and copy.is_usable() and copy.phase is Phase.IDLE
 
     def awaited_call(self, shard_id: str) -> str | None:
         """Names the function that keeps an assigned shard from starting. It needs no lock."""

@@ -54,8 +54,13 @@ final class Copy {
     return changedAtMs + (long) Math.min(backoffMs, maxBackoffMs);
   }
 
-  boolean isUsable() {
+  private boolean isUsable() {
     return isLoaded && !isDropped;
+  }
+
+  /** The work would have to wait for a running refresh, so the old owner keeps the shard. */
+  boolean isReadyForMove() {
+    return isUsable() && phase == Phase.IDLE;
   }
 
   boolean hasLastLoadSucceeded() {

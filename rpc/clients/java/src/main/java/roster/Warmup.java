@@ -104,7 +104,7 @@ final class Warmup {
   void report(Map<String, Object> heartbeat) {
     var ready =
         announced.keySet().stream()
-            .filter(id -> copies.containsKey(id) && copies.get(id).isUsable())
+            .filter(id -> copies.containsKey(id) && copies.get(id).isReadyForMove())
             .toList();
     if (!ready.isEmpty()) {
       heartbeat.put("ready", ready);
