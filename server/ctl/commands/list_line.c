@@ -240,6 +240,15 @@ void list_line_guess_names(const struct list_line *line, struct span names[LIST_
     struct span word = first_word(line->text);
     names[0] = word;
 
+    /* Other commands name a shard as TOPIC/NAME. */
+    size_t slash = span_len_before(line->text, '/');
+    bool ends_at_slash = word.len > 0 && word.data + word.len == line->text.data + slash;
+    if (slash < line->text.len && ends_at_slash) {
+        names[0] = first_word(skip(line->text, slash + 1));
+        names[1] = word;
+        return;
+    }
+
     /* Some separators are valid in a name, so the word may go on beyond it. */
     word.len = find(word, "require");
     while (word.len > 0 && !isalnum(word.data[word.len - 1])) {
