@@ -66,8 +66,7 @@ def serving(callee):
 
 @contextlib.contextmanager
 def example_scope(client):
-    scope = {"client": client, "user_id": "alice"}
-    scope.update(roster=roster, contextlib=contextlib, http=http)
+    scope = {"roster": roster, "client": client}
     try:
         yield scope
     finally:
