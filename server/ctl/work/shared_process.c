@@ -345,6 +345,29 @@ static void check_shutdown(struct worker *worker, int64_t now_ms)
     }
 }
 
+/* A fenced worker joins again only when its loads have ended, since a late result could replace
+ * what later work has written. Once its work has stopped, a kill ends one that hangs at no cost to
+ * any shard. Returns when to call it again. */
+static int64_t check_fenced_loads(struct worker *worker, int64_t now_ms)
+{
+    bool rejoins = worker->member.state == MEMBER_FENCED && !shutdown_has_begun(&worker->shutdown);
+    if (!rejoins || earliest_run(worker) != nullptr) {
+        return INT64_MAX;
+    }
+    int64_t kill_at_ms = INT64_MAX;
+    for (const struct work_task *task = worker->tasks; task != nullptr; task = task->next) {
+        if (task->state == TASK_STOPPING) {
+            kill_at_ms = min(kill_at_ms, task_kill_at_ms(task));
+        }
+    }
+    if (now_ms < kill_at_ms) {
+        return kill_at_ms;
+    }
+    limit_life(&worker->process, now_ms,
+               "a load that has not stopped keeps the worker from joining");
+    return INT64_MAX;
+}
+
 /* Ends a process that nothing can tell to start or stop. Returns when to call it again. */
 static int64_t check_connection(struct worker *worker, int64_t now_ms)
 {
@@ -394,10 +417,12 @@ int64_t shared_process_tick(struct worker *worker, int64_t now_ms)
 
     /* A tick of thousands of tasks may have taken a while. */
     check_deadline(worker, clock_boottime_ms());
-    int64_t connection_due_ms = INT64_MAX;
+    int64_t due_ms = INT64_MAX;
     if (!process->is_killed) {
         check_shutdown(worker, now_ms);
-        connection_due_ms = check_connection(worker, now_ms);
+        int64_t loads_due_ms = check_fenced_loads(worker, now_ms);
+        int64_t connection_due_ms = check_connection(worker, now_ms);
+        due_ms = min(loads_due_ms, connection_due_ms);
         bool has_deadline = update_deadline(worker);
         if (!has_deadline) {
             return now_ms + RETRY_MS;
@@ -406,5 +431,5 @@ int64_t shared_process_tick(struct worker *worker, int64_t now_ms)
     }
     int64_t health_due_ms = check_health(process, now_ms);
     int64_t kill_due_ms = command_enforce_kill(process->command, process->kill_at_ms, now_ms);
-    return min(connection_due_ms, min(health_due_ms, kill_due_ms));
+    return min(due_ms, min(health_due_ms, kill_due_ms));
 }

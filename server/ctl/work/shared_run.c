@@ -206,8 +206,9 @@ static void send_stop(struct work_task *task)
     }
 }
 
-/* The process is not killed for a load, which owns nothing. Nor is a load given up while work may
- * still follow it, since its late result could replace what that work has written. */
+/* A process that has work is not killed for a load, which owns nothing. Nor is a load given up
+ * while work may still follow it, since its late result could replace what that work has written.
+ */
 static int64_t give_up_at_ms(const struct work_task *task)
 {
     bool is_load = task->kind == TASK_WARMUP || task->kind == TASK_STANDBY;

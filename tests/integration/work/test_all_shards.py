@@ -469,6 +469,17 @@ class LongSession(AllShards):
         self.event("discard")
         self.assertEqual(self.events("start"), [])
 
+    def test_a_fenced_worker_kills_a_load_that_hangs_and_joins_again(self):
+        node = self.coordinator
+        self.take_over_during_a_load("--stop-timeout=100ms")
+        (pid,) = self.pids()
+        node.deny = 410
+        self.wait(lambda: node.of("leave"), "it does not leave")
+        self.assertFalse(fixtures.alive(pid))
+        node.deny = 0
+        self.event("start")
+        self.assertNotIn("command_failed", self.worker.log())
+
     def test_a_shutdown_gives_up_a_cancelled_load(self):
         self.take_over_during_a_load()
         self.worker.signal(signal.SIGTERM)
