@@ -307,6 +307,11 @@ bool channel_is_neglected(const struct channel *channel)
     return has_events && count_read_bytes(channel) == 0;
 }
 
+void channel_note_read(struct channel *channel, uint64_t bytes)
+{
+    channel->read_bytes = max(channel->read_bytes, bytes);
+}
+
 uint64_t channel_read_bytes(const struct channel *channel)
 {
     return channel->read_bytes;

@@ -53,6 +53,10 @@ bool channel_is_full(const struct channel *channel);
 /* Whether the process has something to read, and is not known to have ever read anything. */
 bool channel_is_neglected(const struct channel *channel);
 
+/* The process has shown that it has read [bytes], a result of channel_put(). The kernel tells that
+ * only when all that was written together has been read. */
+void channel_note_read(struct channel *channel, uint64_t bytes);
+
 /* How many bytes the process had at least read at the last channel_flush(). It is exact if the
  * process had read all. */
 uint64_t channel_read_bytes(const struct channel *channel);

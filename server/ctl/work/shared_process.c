@@ -15,6 +15,7 @@ constexpr int64_t HEALTHY_MS = 5000;
 /* A process usually closes its socket on its way out. This leaves it time to exit and say why. */
 constexpr int64_t LOST_SOCKET_MS = 5000;
 constexpr int64_t RETRY_MS = 10;
+constexpr int CONNECT_DOUBLINGS_MAX = 4;
 
 static void on_output(void *ctx, int fd, struct span line, enum line_part part)
 {
@@ -32,7 +33,6 @@ static void on_line(void *ctx, struct span line, enum line_part part)
 {
     struct worker *worker = ctx;
     worker_note_news(worker, WORKER_NEWS_ROUTINE);
-    worker->process.has_sent_line = true;
     if (part != LINE_LATER_PIECE) {
         shared_run_handle_line(worker, line, part);
     }
@@ -168,7 +168,7 @@ static enum ending ending_of(const struct shared_process *process,
         return ENDING_EXPECTED;
     }
     /* The status alone is no proof. PHP's die(), for one, exits with 0. */
-    bool has_worked = process->has_sent_line || now_ms >= process->started_ms + HEALTHY_MS;
+    bool has_worked = process->has_worked || now_ms >= process->started_ms + HEALTHY_MS;
     return has_worked && has_exited_with_0(process, report) ? ENDING_CLEAN : ENDING_FAILURE;
 }
 
@@ -250,6 +250,11 @@ static void on_end(void *ctx, struct shim_report report)
 
     enum ending ending = ending_of(process, report, now_ms);
     note_ending(process, ending, report, now_ms);
+    if (has_connected(process)) {
+        process->connect_kills = 0;
+    } else if (process->is_unreachable) {
+        process->connect_kills++;
+    }
     forget_state(worker);
     end_runs(worker, report.status, ending, now_ms);
 
@@ -323,6 +328,7 @@ static int64_t start_if_due(struct worker *worker, int64_t now_ms)
         .stop_signals_before = signals_stop_count(),
         .kill_at_ms = INT64_MAX,
         .end_by_ms = INT64_MAX,
+        .connect_kills = process->connect_kills,
         .failures.count = process->failures.count,
         .restarts = {.first_ms = BACKOFF_RESTART_MS,
                      .max_ms = worker->options.restart_backoff_max_ms,
@@ -380,9 +386,12 @@ static int64_t check_connection(struct worker *worker, int64_t now_ms)
     if (has_connected(process) || !restarts_stalled) {
         return INT64_MAX;
     }
-    int64_t stalled_at_ms = process->started_ms + worker->stall_threshold_ms;
-    if (now_ms < stalled_at_ms) {
-        return stalled_at_ms;
+    /* The wait doubles, because the command's startup may take longer than the threshold. */
+    int64_t wait_ms = worker->stall_threshold_ms
+                      << min(process->connect_kills, CONNECT_DOUBLINGS_MAX);
+    int64_t kill_at_ms = process->started_ms + wait_ms + worker->options.stop_timeout_ms;
+    if (now_ms < kill_at_ms) {
+        return kill_at_ms;
     }
     process->is_unreachable = true;
     limit_life(process, now_ms, "it has not connected to the socket in ROSTER_SOCKET");

@@ -32,7 +32,8 @@ struct shared_process {
     bool is_killed;          /* [kill_at_ms] has passed */
     bool is_unreachable;     /* it has closed its socket, or is given up for not connecting */
     bool has_last_event;     /* the shutdown has ended its events */
-    bool has_sent_line;
+    bool has_worked;         /* it has reported a position, or finished a shard */
+    int connect_kills;       /* how many processes in a row were killed for not connecting */
     struct failures failures;
     struct backoff restarts;
     int64_t restart_at_ms;

@@ -354,6 +354,7 @@ static void handle_control(struct work_task *task, struct span line, enum line_p
     bool is_applied = control_apply(task, line, part, control);
     if (is_applied) {
         task->run.is_silent = false;
+        task->worker->process.has_worked |= task->has_reported || task->is_at_end;
     }
     if (task->state != old_state) {
         worker_note_news(task->worker, WORKER_NEWS_URGENT);
@@ -371,6 +372,7 @@ void shared_run_handle_line(struct worker *worker, struct span line, enum line_p
     } else if (task == nullptr) {
         log_late(line, prefix);
     } else {
+        channel_note_read(worker->process.channel, task->run.first_event_end);
         handle_control(task, line, part);
     }
 }

@@ -22,6 +22,8 @@ SPEAK = 'echo $$ >>"$T/pids"; cat "$T/say" & echo $! >>"$T/children"; '
 LISTEN = 'cat >>"$T/events"; '
 PUPPET = SPEAK + LISTEN + 'echo closed >"$T/input"'
 SLOW_PUPPET = SPEAK + 'until [ -e "$T/read" ]; do sleep 0.1; done; ' + LISTEN
+ANSWER_ONE_EVENT = """read -r event; control=${event#*'"control": "'}
+    echo "${control%%'"'*} alive"; """
 A, B = "jobs/a", "jobs/b"
 
 
@@ -345,6 +347,10 @@ class LongSession(AllShards):
         self.assertEqual(self.sent("failures"), [])
         self.assertEqual(set(re.findall(r"pause_ms=(\d+)", worker.log())), {"500"})
 
+    def test_an_exit_with_0_after_only_a_sign_of_life_is_a_failure(self):
+        self.start({A: 5}, script=ANSWER_ONE_EVENT + "echo no database >&2")
+        self.assertIn("status=0: no database", self.wait_sent("failures")["last_error"])
+
     def test_the_status_0_resets_the_back_off(self):
         script = 'read -r event; echo >>"$T/runs"; [ $(wc -l <"$T/runs") -ge 3 ]'
         worker = self.start({A: 5}, script=script)
@@ -400,6 +406,21 @@ class LongSession(AllShards):
         (worker.traces / "read").touch()
         self.event("start")
         self.assertEqual(probe(), "ok\n")
+
+    def test_a_line_shows_that_its_start_was_read(self):
+        self.coordinator.extra = {"stall_threshold_ms": 200}
+        option, probe = self.new_probe()
+        script = 'until [ -e "$T/go" ]; do sleep 0.05; done; '
+        script += connected(ANSWER_ONE_EVENT + "exec sleep 999")
+        worker = self.launch({A: 5, B: 6}, script, option)
+        worker.wait_log("assigned", count=2)  # so that both starts are written together
+        (worker.traces / "go").touch()
+
+        def count_unread():
+            stalls = self.coordinator.of("heartbeat")[-1].body.get("stalled", {}).values()
+            return sum("has not read" in stall.get("location", "") for stall in stalls)
+
+        self.wait(lambda: count_unread() == 1 and probe() == "ok\n", "it has read nothing")
 
     def test_a_spare_is_unready_while_its_process_fails(self):
         worker, probe = self.start_probed({})

@@ -8,7 +8,8 @@ import signal
 from tests.harness.programs import ROOT, need
 from tests.integration.work import fixtures
 
-HELPER = "while :; do printf OK; cat; sleep 0.01; done & "
+# Without the redirection, sh would give a background job /dev/null.
+HELPER = "exec 3<&0; while :; do printf OK; cat; sleep 0.01; done <&3 & "
 RUBY_THREAD = 'Thread.new { loop { print "."; $stdin.read; sleep 0.001 } }\n'
 # Each record forks a child, whose exit unwinds the stack of the work.
 RUBY_FORK = "def puts(line) = (super; (child = fork) ? Process.wait(child) : exit)\n"

@@ -109,8 +109,15 @@ roster.recv(1)"""
 
     def test_restart_stalled_ends_a_process_that_does_not_connect(self):
         self.coordinator.extra = {"stall_threshold_ms": 200}
-        self.launch({A: 5}, "sleep 999", "--restart-stalled", "--stop-timeout=1h")
+        self.launch({A: 5}, "sleep 999", "--restart-stalled", "--stop-timeout=100ms")
         self.assertRegex(self.wait_sent("failures")["last_error"], "killed.*has not connected")
+
+    def test_restart_stalled_waits_longer_each_time_for_a_process_to_connect(self):
+        self.coordinator.extra = {"stall_threshold_ms": 700}
+        options = "--restart-stalled", "--stop-timeout=0s", "--restart-backoff-max=50ms"
+        worker = self.launch({A: 5}, "sleep 1; " + connected(PUPPET), *options)
+        worker.wait_log("command_killed")
+        self.event("start")
 
     def test_a_process_that_connects_in_a_shutdown_meets_the_end(self):
         worker = self.launch({A: 5}, AWAIT_GO + connected(PUPPET), "--stop-timeout=1h")
