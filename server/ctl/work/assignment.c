@@ -299,7 +299,7 @@ static void handle_commit_result(struct work_task *task, const json_t *response)
     /* A command's text may be its real position, which an offset without it would erase. The
      * status of a cron job is only a note. */
     bool may_drop_text = task->worker->options.schedule != NULL && task->releases == 0;
-    bool may_run_again = assignment_has(task) && !shutdown_has_begun(&task->worker->shutdown);
+    bool may_run_again = assignment_has(task) && !worker_is_leaving(task->worker);
     bool is_text_too_long = (int64_t)task->metadata.len > task->worker->text_max_bytes;
     if (is_clock_rejected(task, response)) {
         log_limited(&error_log, LOG_LEVEL_ERROR, "run_rejected shard=%s reason=\"%s\"", task->shard,
@@ -615,12 +615,17 @@ void assignment_revoke(struct worker *worker)
 
 void assignment_clear(struct worker *worker)
 {
-    while (worker->tasks != NULL) {
-        struct work_task *task = worker->tasks;
+    struct work_task **at = &worker->tasks;
+    while (*at != NULL) {
+        struct work_task *task = *at;
+        if (task->kind == TASK_DISCARD && !task_is_over(task)) {
+            at = &task->next; /* after a crash, it waits for the next process */
+            continue;
+        }
         if (task_is_unsaved(task)) {
             drop_offset(task, "the worker is no longer a group member");
         }
-        worker->tasks = task->next;
+        *at = task->next;
         task_free(task);
     }
     json_decref(worker->assignment);

@@ -39,7 +39,8 @@ bool assignment_ack_final(struct worker *worker);
 /* Revokes all tasks, which stops their commands. */
 void assignment_revoke(struct worker *worker);
 
-/* Frees all tasks after the member has left. No command may be running. */
+/* Frees the tasks after the member has left. No work or load may be running. Only a discard that is
+ * not over remains. */
 void assignment_clear(struct worker *worker);
 
 #endif

@@ -188,7 +188,7 @@ int64_t copies_tick(struct worker *worker, int64_t now_ms)
     (void)now_ms;
     bool is_stopping = shutdown_has_begun(&worker->shutdown);
     struct copy *copy = TAILQ_FIRST(&worker->copies.all);
-    /* A worker that joins again frees all tasks, so none may start while its member ends. */
+    /* A fenced member would wait for them before it leaves. */
     bool may_start = is_stopping || worker->member.state == MEMBER_ACTIVE;
     if (!may_start || !is_to_discard(worker, copy)) {
         return INT64_MAX;

@@ -64,6 +64,17 @@ void member_close(struct worker *worker)
     free(worker->member.path);
 }
 
+void member_crash(struct worker *worker)
+{
+    struct work_member *member = &worker->member;
+    bool is_staying = member->state == MEMBER_ACTIVE && !shutdown_has_begun(&worker->shutdown);
+    if (member->has_joined && is_staying && !member->has_crashed) {
+        member->has_crashed = true;
+        log_event(LOG_LEVEL_WARN, "crashed group=%s member=%s effect=\"%s\"", worker->options.group,
+                  member->id, "the worker leaves, so that others can take over its shards");
+    }
+}
+
 /* ---- Responses ---- */
 
 static bool has_error(const struct transport_response *response, const char *name)
@@ -207,9 +218,11 @@ static void handle_leave(struct worker *worker, const struct transport_response 
     if (shutdown_has_begun(&worker->shutdown)) {
         member->state = MEMBER_LEFT;
     } else {
-        /* The member was fenced, and the worker goes on as a new one. */
+        /* The member was fenced or has crashed, and the worker goes on as a new one. */
+        bool has_crashed = member->has_crashed;
         member_close(worker);
         member_init(worker);
+        member->awaits_process = has_crashed;
         member->retry_at_ms = clock_boottime_ms() + REJECTED_PAUSE_MS;
     }
 }
@@ -280,8 +293,13 @@ static void leave(struct worker *worker)
 {
     char *path;
     bool comes_back = worker->shutdown.reserves_shards && worker->shutdown.status == EXIT_SUCCESS;
-    ensure(asprintf(&path, "%s?restart_timeout_ms=%lld", worker->member.path,
-                    comes_back ? (long long)worker->options.restart_timeout_ms : 0) > 0);
+    if (worker->member.has_crashed) {
+        /* A reservation would keep the standbys from taking over. */
+        ensure(asprintf(&path, "%s?cause=crash", worker->member.path) > 0);
+    } else {
+        ensure(asprintf(&path, "%s?restart_timeout_ms=%lld", worker->member.path,
+                        comes_back ? (long long)worker->options.restart_timeout_ms : 0) > 0);
+    }
     worker->member.state = MEMBER_LEAVING;
     send_request(worker,
                  (struct transport_request){
@@ -381,8 +399,10 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
     json_object_set_new(body, "wait_ms", json_integer(wait_ms));
     member->is_stopping = shutdown_has_begun(&worker->shutdown);
     member->is_draining = worker->shutdown.has_drain;
-    /* "leaving" would give away the shards that --restart-timeout is to reserve. */
-    bool is_leaving = member->is_stopping && !worker->shutdown.reserves_shards;
+    /* "leaving" would give away the shards that --restart-timeout is to reserve. It would also
+     * spare those of a crash their strikes. */
+    bool keeps_shards = worker->shutdown.reserves_shards || member->has_crashed;
+    bool is_leaving = member->is_stopping && !keeps_shards;
     json_object_set_new(body, "leaving", json_boolean(is_leaving));
     if (member->is_draining) {
         json_object_set_new(body, "draining", json_true());
@@ -406,6 +426,7 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
 static bool can_leave(const struct worker *worker)
 {
     bool is_fenced = worker->member.state >= MEMBER_FENCED;
+    bool is_forced = is_fenced || worker->member.has_crashed;
     for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         if (task->kind != TASK_WORK) {
             continue;
@@ -414,12 +435,12 @@ static bool can_leave(const struct worker *worker)
         bool awaits_commit = task_is_unsaved(task) && !is_fenced;
         /* A release hands a shard over sooner than the DELETE. */
         bool awaits_leader = worker->shutdown.state == SHUTDOWN_AWAITING_LEADER;
-        bool owes_release = (awaits_leader || !assignment_has(task)) && !is_fenced;
+        bool owes_release = (awaits_leader || !assignment_has(task)) && !is_forced;
         if (!task_is_over(task) || awaits_commit || owes_release) {
             return false;
         }
     }
-    return shutdown_has_begun(&worker->shutdown) || is_fenced;
+    return shutdown_has_begun(&worker->shutdown) || is_forced;
 }
 
 int64_t member_tick(struct worker *worker, int64_t now_ms)
@@ -429,10 +450,15 @@ int64_t member_tick(struct worker *worker, int64_t now_ms)
         return INT64_MAX;
     }
     bool leaves = can_leave(worker);
+    /* A process that cannot start again would only take shards from workers that can serve them. */
+    member->awaits_process &= !shared_process_is_connected(&worker->process);
+    if (member->awaits_process && !leaves) {
+        return INT64_MAX;
+    }
     bool begins_drain = worker->shutdown.has_drain && !member->is_draining;
     bool begins_leave = worker->shutdown.state == SHUTDOWN_AWAITING_LEADER && !member->is_stopping;
     enum assignment_urgency urgency = ASSIGNMENT_URGENT;
-    if (!leaves && !begins_drain && !begins_leave) {
+    if (!leaves && !begins_drain && !begins_leave && !member->has_crashed) {
         urgency = assignment_urgency(worker);
     }
 
@@ -454,8 +480,9 @@ int64_t member_tick(struct worker *worker, int64_t now_ms)
     if (leaves && may_still_commit) {
         send_heartbeat(worker, urgency, now_ms);
     } else if (leaves) {
-        /* The next member begins without tasks. */
-        if (shutdown_has_begun(&worker->shutdown) || worker_is_idle(worker)) {
+        /* The next member begins without runs. A crash has ended them all. */
+        if (shutdown_has_begun(&worker->shutdown) || worker_is_idle(worker) ||
+            member->has_crashed) {
             leave(worker);
         }
     } else if (member->state == MEMBER_CREATING) {

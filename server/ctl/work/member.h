@@ -1,7 +1,7 @@
 /* Group membership: joins, sends heartbeats and leaves (docs/reference/workers.md).
  *
  *     CREATING --> ACTIVE --410--> FENCED --no command runs--> LEAVING --> a new member
- *     (--single)      '---- shutdown, all offsets committed ----^   '----> exit
+ *     (--single)      '-- shutdown or crash, offsets committed -^   '----> exit
  *
  * One request is current at a time. A long-polling heartbeat is superseded when there is something
  * more urgent to report. */
@@ -22,6 +22,8 @@ struct work_member {
     char *path; /* contains the member's secret, so it is never logged */
     enum member_state state;
     bool has_joined;
+    bool has_crashed;    /* see member_crash() */
+    bool awaits_process; /* it follows a crash, and joins when a new process has connected */
     int64_t version;
 
     /* The last request. */
@@ -39,6 +41,11 @@ struct work_member {
 /* Makes a member with a new id. */
 void member_init(struct worker *worker);
 void member_close(struct worker *worker);
+
+/* The process of --all-shards has crashed, and all its descendants have ended. The member starts
+ * nothing any more, commits its offsets, and leaves as if the worker had died. It releases no shard
+ * of its own accord, since only those that it holds get a strike. */
+void member_crash(struct worker *worker);
 
 /* Sends a request if one is due. Returns the time when it must be called again. */
 int64_t member_tick(struct worker *worker, int64_t now_ms);

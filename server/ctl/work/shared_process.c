@@ -12,6 +12,8 @@
 
 /* A process that has run this long is no longer failing. */
 constexpr int64_t HEALTHY_MS = 5000;
+/* A crash is forgotten when the process has not been failing for this long. */
+constexpr int64_t CRASH_MEMORY_MS = 60000;
 /* A process usually closes its socket on its way out. This leaves it time to exit and say why. */
 constexpr int64_t LOST_SOCKET_MS = 5000;
 constexpr int64_t RETRY_MS = 10;
@@ -151,6 +153,12 @@ static bool has_connected(const struct shared_process *process)
     return channel_state(process->channel) != CHANNEL_LISTENING;
 }
 
+bool shared_process_is_connected(const struct shared_process *process)
+{
+    return process->command != nullptr && !process->is_killed &&
+           channel_state(process->channel) == CHANNEL_CONNECTED;
+}
+
 static bool has_exited_with_0(const struct shared_process *process, struct shim_report report)
 {
     return report.status == 0 && has_connected(process) && !process->is_killed;
@@ -239,6 +247,31 @@ static void end_runs(struct worker *worker, int status, enum ending ending, int6
     }
 }
 
+/* A process that has not connected has had no shard, so none deserves a strike. The failures of its
+ * shards move them, and show its error. */
+static bool is_crash(const struct shared_process *process,
+                     enum ending ending,
+                     struct shim_report report)
+{
+    return ending == ENDING_FAILURE && has_connected(process) &&
+           !has_exited_with_0(process, report);
+}
+
+/* Without standbys a restart in place is no slower than a takeover. After a repeated crash, though,
+ * only strikes can separate the shard that causes it from the others. */
+static void handle_crash(struct worker *worker, int64_t now_ms)
+{
+    /* No response tells whether the standbys of our own shards are ready, but only that the group
+     * has standbys. If none is ready, the shards start as cold as they would have here. */
+    bool may_have_standbys =
+        worker->standby.version != 0 && json_object_size(worker->assignment) > 0;
+    bool is_repeated = now_ms < worker->process.crash_counts_until_ms;
+    worker->process.crash_counts_until_ms = INT64_MAX; /* until check_health() */
+    if (may_have_standbys || is_repeated) {
+        member_crash(worker);
+    }
+}
+
 static void on_end(void *ctx, struct shim_report report)
 {
     struct worker *worker = ctx;
@@ -257,6 +290,9 @@ static void on_end(void *ctx, struct shim_report report)
     }
     forget_state(worker);
     end_runs(worker, report.status, ending, now_ms);
+    if (is_crash(process, ending, report)) {
+        handle_crash(worker, now_ms);
+    }
 
     process->command = nullptr;
     channel_free(process->channel);
@@ -330,6 +366,7 @@ static int64_t start_if_due(struct worker *worker, int64_t now_ms)
         .end_by_ms = INT64_MAX,
         .connect_kills = process->connect_kills,
         .failures.count = process->failures.count,
+        .crash_counts_until_ms = process->crash_counts_until_ms,
         .restarts = {.first_ms = BACKOFF_RESTART_MS,
                      .max_ms = worker->options.restart_backoff_max_ms,
                      .next_ms = process->restarts.next_ms},
@@ -406,6 +443,7 @@ static int64_t check_health(struct shared_process *process, int64_t now_ms)
         return healthy_at_ms;
     }
     process->failures.count = 0;
+    process->crash_counts_until_ms = min(process->crash_counts_until_ms, now_ms + CRASH_MEMORY_MS);
     backoff_reset(&process->restarts);
     return INT64_MAX;
 }

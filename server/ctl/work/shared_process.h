@@ -3,7 +3,9 @@
  * shard.
  *
  * Its shim (shim.h) kills it at the earliest deadline of the work that it has not reported as
- * stopped. The shim has a run's deadline before the process can read that run's start. */
+ * stopped. The shim has a run's deadline before the process can read that run's start.
+ *
+ * A process that ends is started again. A crash may also end the membership (member.h). */
 #ifndef SERVER_CTL_WORK_SHARED_PROCESS_H
 #define SERVER_CTL_WORK_SHARED_PROCESS_H
 
@@ -37,7 +39,11 @@ struct shared_process {
     struct failures failures;
     struct backoff restarts;
     int64_t restart_at_ms;
+    int64_t crash_counts_until_ms; /* a crash before then is a repeated one */
 };
+
+/* Whether a process runs that can be given shards. */
+bool shared_process_is_connected(const struct shared_process *process);
 
 /* Starts and kills the process as needed, and writes the events that the tasks have queued. Does
  * nothing without --all-shards. Returns when to call it again. */

@@ -176,7 +176,9 @@ void shutdown_note_no_command(struct shutdown *shutdown, int64_t now_ms)
 /* Ends a drain that cannot complete. */
 static int64_t tick_draining(struct worker *worker, int64_t now_ms)
 {
-    if (worker->member.state != MEMBER_ACTIVE) {
+    if (worker->member.has_crashed || worker->member.awaits_process) {
+        shutdown_begin(worker, EXIT_SUCCESS, "crashed");
+    } else if (worker->member.state != MEMBER_ACTIVE) {
         shutdown_begin(worker, EXIT_SUCCESS, "fenced");
     } else if (now_ms >= worker->shutdown.wait_until_ms) {
         shutdown_begin(worker, EXIT_SUCCESS, "drain_timeout");

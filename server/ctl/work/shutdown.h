@@ -1,7 +1,7 @@
 /* The end of `rosterctl work`, from the first signal or a fatal error to the exit.
  *
  *     NONE --signal, with --drain-timeout--> DRAINING
- *       |                                       | drained, timeout, fenced or lease expired
+ *       |                                       | drained, timeout, fenced, crashed, no lease
  *       | signal or fatal error                 |
  *       +<--------------------------------------'
  *       |

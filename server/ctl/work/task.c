@@ -460,7 +460,7 @@ static bool is_wanted(const struct work_task *task)
         return true;
     }
     bool finishes_cron_run = task->may_finish && task->has_run;
-    if (shutdown_has_begun(&task->worker->shutdown)) {
+    if (worker_is_leaving(task->worker)) {
         return finishes_cron_run;
     }
     return !task->is_revoked || finishes_cron_run;
@@ -474,8 +474,7 @@ bool task_is_over(const struct work_task *task)
 /* The worker leaves once all is saved, so no release may follow that would repeat the text. */
 static void repeat_before_leaving(struct work_task *task)
 {
-    if (shutdown_has_begun(&task->worker->shutdown) && task->is_rewritten &&
-        !task->has_final_repeat) {
+    if (worker_is_leaving(task->worker) && task->is_rewritten && !task->has_final_repeat) {
         task->has_final_repeat = true;
         task->reported++;
     }

@@ -74,6 +74,12 @@ static inline void worker_note_news(struct worker *worker, enum worker_news news
     }
 }
 
+/* Whether the member leaves as soon as its work has ended and its offsets are committed. */
+static inline bool worker_is_leaving(const struct worker *worker)
+{
+    return shutdown_has_begun(&worker->shutdown) || worker->member.has_crashed;
+}
+
 /* Passes on a line of a command's output ([fd] 1) or errors (2). [shard] may be NULL. */
 void worker_forward(struct worker *worker, int fd, const char *shard, struct span line);
 
