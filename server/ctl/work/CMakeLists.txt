@@ -4,6 +4,7 @@ add_library(ctlwork STATIC
     assignment.c
     backoff.c
     channel.c
+    check.c
     children.c
     command.c
     control.c

@@ -28,6 +28,14 @@ struct command_spec {
     void (*end)(void *ctx, struct shim_report report);
 };
 
+/* Deadlines without a grace period. Descendants are also killed as soon as the command has ended.
+ */
+static inline struct shim_deadlines command_kill_deadlines(int64_t kill_at_ms)
+{
+    return (struct shim_deadlines){
+        .term_at_ms = kill_at_ms, .kill_at_ms = kill_at_ms, .kill_mode = SHIM_KILL_MIXED};
+}
+
 /* [deadlines] must be in the future. Returns NULL on failure, with a libuv code in [*error]. */
 struct work_command *command_start(uv_loop_t *loop,
                                    const struct command_spec *spec,

@@ -150,7 +150,7 @@ void environment_init(struct environment *environment,
     own[GROUP] = entry(names[GROUP], options->group);
     if (task != NULL) {
         set_task(own, options, task);
-    } else {
+    } else if (socket_path != NULL) {
         own[SOCKET] = entry(names[SOCKET], socket_path);
     }
 

@@ -15,7 +15,8 @@ struct environment {
 /* Records the environment that commands inherit. Call it once, before cron_parse() changes TZ. */
 void environment_capture(void);
 
-/* The process of --all-shards has a [socket_path] instead of a [task]. The other is NULL. */
+/* The process of --all-shards has a [socket_path] instead of a [task]. The other is NULL. A
+ * check has neither. */
 void environment_init(struct environment *environment,
                       const struct options *options,
                       const struct work_task *task,

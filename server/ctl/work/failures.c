@@ -37,6 +37,12 @@ void failures_add(struct failures *failures, const char *how)
     json_decref(line);
 }
 
+void failures_continue(struct failures *failures, const char *error)
+{
+    failures->count = max(failures->count, 1);
+    snprintf(failures->error, sizeof failures->error, "%s", error);
+}
+
 void failures_end_series(struct failures *failures)
 {
     failures->count = 0;

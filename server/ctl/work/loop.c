@@ -76,16 +76,21 @@ static void check_lease(struct worker *worker, int64_t now_ms)
 
 /* ---- Orphans ---- */
 
+static bool has_shim(const struct work_command *command, pid_t pid)
+{
+    return command != NULL && command_shim_pid(command) == pid;
+}
+
 /* Whether the child is a shim or the watchdog. Any other child is an adopted orphan. */
 static bool is_ours(void *ctx, pid_t pid)
 {
     const struct worker *worker = ctx;
     for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
-        if (task->command != NULL && command_shim_pid(task->command) == pid) {
+        if (has_shim(task->command, pid)) {
             return true;
         }
     }
-    if (worker->process.command != NULL && command_shim_pid(worker->process.command) == pid) {
+    if (has_shim(worker->process.command, pid) || has_shim(worker->check.command, pid)) {
         return true;
     }
     return worker->watchdog.process != NULL && worker->watchdog.process->pid == pid;
@@ -107,7 +112,7 @@ static void end_if_orphaned(struct work_command *command, const char *shard)
 /* Kills the processes that a shim has left because it was killed itself. */
 static int64_t end_orphans(struct worker *worker, int64_t now_ms)
 {
-    bool is_any = is_orphaned(worker->process.command);
+    bool is_any = is_orphaned(worker->process.command) || is_orphaned(worker->check.command);
     for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         is_any |= is_orphaned(task->command);
     }
@@ -122,6 +127,7 @@ static int64_t end_orphans(struct worker *worker, int64_t now_ms)
         end_if_orphaned(task->command, task->shard);
     }
     end_if_orphaned(worker->process.command, "-");
+    end_if_orphaned(worker->check.command, "-");
     return now_ms;
 }
 
@@ -193,6 +199,7 @@ static loop_step *const steps[] = {
     copies_tick,         /* may add tasks */
     tick_tasks,          /* before the heartbeat, which carries their reports */
     shared_process_tick, /* writes the events of the tasks */
+    check_tick,          /* after the two steps that start and stop what it watches */
     tick_watchdog,       /* before the heartbeat with which its member joins */
     member_tick,         /* sends the heartbeat */
     tick_output,         /* after the tasks, since it depends on which of them are stopping */
@@ -215,7 +222,8 @@ static int64_t run_steps(struct worker *worker, int64_t now_ms)
 static void tick(uv_prepare_t *prepare)
 {
     struct worker *worker = prepare->data;
-    if (worker->shutdown.state == SHUTDOWN_OVER && worker->process.command == NULL) {
+    bool has_command = worker->process.command != NULL || worker->check.command != NULL;
+    if (worker->shutdown.state == SHUTDOWN_OVER && !has_command) {
         close_worker(worker);
         return;
     }

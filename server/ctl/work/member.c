@@ -451,7 +451,7 @@ int64_t member_tick(struct worker *worker, int64_t now_ms)
     }
     bool leaves = can_leave(worker);
     /* A process that cannot start again would only take shards from workers that can serve them. */
-    member->awaits_process &= !shared_process_is_connected(&worker->process);
+    member->awaits_process &= !shared_process_is_available(worker);
     if (member->awaits_process && !leaves) {
         return INT64_MAX;
     }

@@ -19,6 +19,9 @@ enum {
     COMMIT_INTERVAL_MS = 200,
     SESSION_MS = 10000,
     PREPARE_MS = 60000,
+    CHECK_INTERVAL_MS = 5000,
+    CHECK_TIMEOUT_MS = 5000,
+    CHECK_START_TIMEOUT_MS = 300000,
     DAY_MS = 86400000,
     RUN_TIMEOUT_MS = DAY_MS,
 };
@@ -199,6 +202,8 @@ static const char *parse_option(struct options *options, int option)
             return parse_text(&options->discard);
         case OPTIONS_KEY_PREPARE_TIMEOUT:
             return duration_parse(optarg, 1, DAY_MS, &options->prepare_timeout_ms);
+        case OPTIONS_KEY_CHECK:
+            return parse_text(&options->check);
         case OPTIONS_KEY_RACK:
             return parse_text(&options->rack);
         case OPTIONS_KEY_LABEL:
@@ -208,6 +213,12 @@ static const char *parse_option(struct options *options, int option)
         case OPTIONS_KEY_STOP_TIMEOUT:
             options->has_stop_timeout = true;
             return duration_parse(optarg, 0, DAY_MS, &options->stop_timeout_ms);
+        case OPTIONS_KEY_CHECK_INTERVAL:
+            return duration_parse(optarg, 1, DAY_MS, &options->check_interval_ms);
+        case OPTIONS_KEY_CHECK_TIMEOUT:
+            return duration_parse(optarg, 1, DAY_MS, &options->check_timeout_ms);
+        case OPTIONS_KEY_CHECK_START_TIMEOUT:
+            return duration_parse(optarg, 1, DAY_MS, &options->check_start_timeout_ms);
         case OPTIONS_KEY_KILL_MODE:
             return parse_kill_mode(options);
         case OPTIONS_KEY_RESTART_BACKOFF_MAX:
@@ -250,6 +261,36 @@ static const char *complete_all_shards(struct options *options)
     return NULL;
 }
 
+static const char *complete_check(struct options *options)
+{
+    if (options->check == NULL) {
+        bool has_time = options->check_interval_ms > 0 || options->check_timeout_ms > 0 ||
+                        options->check_start_timeout_ms > 0;
+        return has_time
+                   ? "--check-interval, --check-timeout and --check-start-timeout require --check"
+                   : NULL;
+    }
+    if (options->schedule != NULL) {
+        return "--check cannot be combined with --cron; use --run-timeout";
+    }
+    if (options->single == NULL && !options->has_all_shards) {
+        return "--check requires --single or --all-shards; for a command for each shard, use "
+               "--restart-stalled";
+    }
+    if (options->check_interval_ms == 0) {
+        options->check_interval_ms = CHECK_INTERVAL_MS;
+    }
+    if (options->check_timeout_ms == 0) {
+        options->check_timeout_ms = CHECK_TIMEOUT_MS;
+    }
+    if (options->check_start_timeout_ms == 0) {
+        options->check_start_timeout_ms = CHECK_START_TIMEOUT_MS;
+    }
+    options->check_stop_timeout_ms =
+        options->has_stop_timeout ? options->stop_timeout_ms : STOP_TIMEOUT_MS;
+    return NULL;
+}
+
 /* Checks the options against each other, and sets the defaults that depend on another option. */
 static const char *complete(struct options *options)
 {
@@ -268,6 +309,9 @@ static const char *complete(struct options *options)
         return "--restart-timeout requires --name";
     }
     const char *error = complete_all_shards(options);
+    if (error == NULL) {
+        error = complete_check(options);
+    }
     if (error != NULL) {
         return error;
     }

@@ -46,6 +46,11 @@ struct options {
     const char *prepare;        /* a shell command */
     const char *discard;        /* likewise */
     int64_t prepare_timeout_ms; /* 0 without --prepare and --warm-up */
+    const char *check;          /* a shell command; without it, the next four are 0 */
+    int64_t check_interval_ms;
+    int64_t check_timeout_ms;
+    int64_t check_start_timeout_ms;
+    int64_t check_stop_timeout_ms; /* for the process of --all-shards */
     int64_t stop_timeout_ms;
     bool has_stop_timeout; /* it is not the default */
     int64_t restart_backoff_max_ms;

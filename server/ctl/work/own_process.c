@@ -5,6 +5,7 @@
 #include "server/ctl/work/environment.h"
 #include "server/ctl/work/runner.h"
 #include "server/ctl/work/worker.h"
+#include "server/system/clock.h"
 #include "server/system/log/log.h"
 
 static void hint_at_prefix(const struct work_task *task, struct span line)
@@ -82,23 +83,23 @@ static const char *start(struct work_task *task)
     bool is_discard = task->kind == TASK_DISCARD;
     const char *script = is_discard ? worker->options.discard : worker->options.prepare;
     char *shell_argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char *)(uintptr_t)script, nullptr};
-    struct command_spec spec = {
-        .argv = task->kind == TASK_WORK ? worker->options.argv : shell_argv,
-        .env = environment.entries,
-        .files = &worker->files,
-        .input_fd = worker->null_fd,
-        .watchdog_fd = worker->watchdog.write_end,
-        .shim_fd = worker->shim_fd,
-        .ctx = task,
-        .line = on_line,
-        .end = on_end,
-    };
+    char **argv = task->kind == TASK_WORK ? worker->options.argv : shell_argv;
+    struct command_spec spec = worker_command_spec(worker, argv, environment.entries);
+    spec.ctx = task;
+    spec.line = on_line;
+    spec.end = on_end;
 
     int error;
     struct shim_deadlines deadlines = deadlines_of(task);
     task->command = command_start(&worker->loop, &spec, &deadlines, &error);
     environment_close(&environment);
-    return task->command == nullptr ? uv_strerror(error) : nullptr;
+    if (task->command == nullptr) {
+        return uv_strerror(error);
+    }
+    if (task->kind == TASK_WORK) {
+        check_begin(worker, clock_boottime_ms());
+    }
+    return nullptr;
 }
 
 static void update(struct work_task *task)

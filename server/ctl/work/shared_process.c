@@ -84,14 +84,6 @@ static void limit_life(struct shared_process *process, int64_t end_by_ms, const 
     }
 }
 
-/* Nothing gets SIGTERM. The process has had its stop events. A child that outlives it would seem to
- * work on, and might take the end of its loop for that of its shard. */
-static struct shim_deadlines shim_deadlines_of(int64_t kill_at_ms)
-{
-    return (struct shim_deadlines){
-        .term_at_ms = kill_at_ms, .kill_at_ms = kill_at_ms, .kill_mode = SHIM_KILL_MIXED};
-}
-
 /* Returns whether the shim has the deadline of every run. */
 static bool update_deadline(struct worker *worker)
 {
@@ -101,7 +93,9 @@ static bool update_deadline(struct worker *worker)
     if (deadline.at_ms == process->kill_at_ms && !process->is_deadline_unsent) {
         return true;
     }
-    struct shim_deadlines deadlines = shim_deadlines_of(deadline.at_ms);
+    /* Nothing gets SIGTERM. The process has had its stop events. A child that outlives it would
+     * seem to work on, and might take the end of its loop for that of its shard. */
+    struct shim_deadlines deadlines = command_kill_deadlines(deadline.at_ms);
     process->is_deadline_unsent = !command_set_deadlines(process->command, &deadlines);
     /* A shim that takes no message has a deadline that we must enforce, too. */
     if (!process->is_deadline_unsent || deadline.at_ms < process->kill_at_ms) {
@@ -129,6 +123,7 @@ enum ending {
     ENDING_EXPECTED, /* the worker or its supervisor has ended the process */
     ENDING_CLEAN,    /* it has exited with 0 after some work, as to free its memory */
     ENDING_FAILURE,
+    ENDING_UNHEALTHY, /* it was stopped for its check, however it has then ended */
 };
 
 /* Returns the pause. */
@@ -153,10 +148,13 @@ static bool has_connected(const struct shared_process *process)
     return channel_state(process->channel) != CHANNEL_LISTENING;
 }
 
-bool shared_process_is_connected(const struct shared_process *process)
+bool shared_process_is_available(const struct worker *worker)
 {
-    return process->command != nullptr && !process->is_killed &&
-           channel_state(process->channel) == CHANNEL_CONNECTED;
+    const struct shared_process *process = &worker->process;
+    if (process->command == nullptr || process->is_killed || worker->check.state == CHECK_FAILED) {
+        return false;
+    }
+    return channel_state(process->channel) == CHANNEL_CONNECTED;
 }
 
 static bool has_exited_with_0(const struct shared_process *process, struct shim_report report)
@@ -164,10 +162,12 @@ static bool has_exited_with_0(const struct shared_process *process, struct shim_
     return report.status == 0 && has_connected(process) && !process->is_killed;
 }
 
-static enum ending ending_of(const struct shared_process *process,
-                             struct shim_report report,
-                             int64_t now_ms)
+static enum ending ending_of(const struct worker *worker, struct shim_report report, int64_t now_ms)
 {
+    const struct shared_process *process = &worker->process;
+    if (worker->check.state == CHECK_FAILED) {
+        return ENDING_UNHEALTHY;
+    }
     /* A supervisor may signal all processes of the service. */
     bool shares_our_signal =
         report.was_signalled && signals_stop_count() != process->stop_signals_before;
@@ -196,11 +196,17 @@ static void note_failed_exit(struct shared_process *process, const char *status,
     note_failure(process, how, now_ms);
 }
 
-static void note_ending(struct shared_process *process,
+static void note_ending(struct worker *worker,
                         enum ending ending,
                         struct shim_report report,
                         int64_t now_ms)
 {
+    struct shared_process *process = &worker->process;
+    if (ending == ENDING_UNHEALTHY) {
+        process->failures.last_line[0] = '\0'; /* the check's line says more */
+        note_failure(process, worker->check.failures.error, now_ms);
+        return;
+    }
     char status[24];
     command_describe_status(report.status, status, sizeof status);
     if (has_exited_with_0(process, report)) {
@@ -253,8 +259,8 @@ static bool is_crash(const struct shared_process *process,
                      enum ending ending,
                      struct shim_report report)
 {
-    return ending == ENDING_FAILURE && has_connected(process) &&
-           !has_exited_with_0(process, report);
+    bool has_died = ending == ENDING_FAILURE && !has_exited_with_0(process, report);
+    return has_connected(process) && (has_died || ending == ENDING_UNHEALTHY);
 }
 
 /* Without standbys a restart in place is no slower than a takeover. After a repeated crash, though,
@@ -281,8 +287,8 @@ static void on_end(void *ctx, struct shim_report report)
     worker_note_news(worker, WORKER_NEWS_URGENT);
     check_deadline(worker, now_ms);
 
-    enum ending ending = ending_of(process, report, now_ms);
-    note_ending(process, ending, report, now_ms);
+    enum ending ending = ending_of(worker, report, now_ms);
+    note_ending(worker, ending, report, now_ms);
     if (has_connected(process)) {
         process->connect_kills = 0;
     } else if (process->is_unreachable) {
@@ -306,19 +312,13 @@ static int spawn(struct worker *worker)
     struct shared_process *process = &worker->process;
     struct environment environment;
     environment_init(&environment, &worker->options, nullptr, channel_path(process->channel));
-    struct command_spec spec = {
-        .argv = worker->options.argv,
-        .env = environment.entries,
-        .files = &worker->files,
-        .input_fd = worker->null_fd,
-        .watchdog_fd = worker->watchdog.write_end,
-        .shim_fd = worker->shim_fd,
-        .ctx = worker,
-        .line = on_output,
-        .end = on_end,
-    };
+    struct command_spec spec =
+        worker_command_spec(worker, worker->options.argv, environment.entries);
+    spec.ctx = worker;
+    spec.line = on_output;
+    spec.end = on_end;
     int error;
-    struct shim_deadlines deadlines = shim_deadlines_of(INT64_MAX);
+    struct shim_deadlines deadlines = command_kill_deadlines(INT64_MAX);
     process->command = command_start(&worker->loop, &spec, &deadlines, &error);
     environment_close(&environment);
     return error;
@@ -346,6 +346,7 @@ static void start(struct worker *worker, int64_t now_ms)
     pid_t shim = command_shim_pid(process->command);
     channel_admit(process->channel, shim);
     log_event(LOG_LEVEL_INFO, "command_started shim=%d", (int)shim);
+    check_begin(worker, now_ms);
 }
 
 static int64_t start_if_due(struct worker *worker, int64_t now_ms)
@@ -411,6 +412,19 @@ static int64_t check_fenced_loads(struct worker *worker, int64_t now_ms)
     return INT64_MAX;
 }
 
+/* A process that has failed its check is ended as in a shutdown. Its tasks are already stopping. */
+static void end_if_unhealthy(struct worker *worker, int64_t now_ms)
+{
+    struct shared_process *process = &worker->process;
+    if (worker->check.state != CHECK_FAILED) {
+        return;
+    }
+    limit_life(process, now_ms + worker->options.check_stop_timeout_ms, "its check has failed");
+    if (process->runs.count == 0) {
+        process->has_last_event = channel_end(process->channel);
+    }
+}
+
 /* Ends a process that nothing can tell to start or stop. Returns when to call it again. */
 static int64_t check_connection(struct worker *worker, int64_t now_ms)
 {
@@ -436,8 +450,12 @@ static int64_t check_connection(struct worker *worker, int64_t now_ms)
 }
 
 /* Returns when to call it again. */
-static int64_t check_health(struct shared_process *process, int64_t now_ms)
+static int64_t check_health(struct worker *worker, int64_t now_ms)
 {
+    struct shared_process *process = &worker->process;
+    if (!check_allows_success(worker)) {
+        return INT64_MAX;
+    }
     int64_t healthy_at_ms = process->started_ms + HEALTHY_MS;
     if (now_ms < healthy_at_ms) {
         return healthy_at_ms;
@@ -467,6 +485,7 @@ int64_t shared_process_tick(struct worker *worker, int64_t now_ms)
     int64_t due_ms = INT64_MAX;
     if (!process->is_killed) {
         check_shutdown(worker, now_ms);
+        end_if_unhealthy(worker, now_ms);
         int64_t loads_due_ms = check_fenced_loads(worker, now_ms);
         int64_t connection_due_ms = check_connection(worker, now_ms);
         due_ms = min(loads_due_ms, connection_due_ms);
@@ -476,7 +495,7 @@ int64_t shared_process_tick(struct worker *worker, int64_t now_ms)
         }
         channel_flush(process->channel);
     }
-    int64_t health_due_ms = check_health(process, now_ms);
+    int64_t health_due_ms = check_health(worker, now_ms);
     int64_t kill_due_ms = command_enforce_kill(process->command, process->kill_at_ms, now_ms);
     return min(due_ms, min(health_due_ms, kill_due_ms));
 }

@@ -33,7 +33,7 @@ struct shared_process {
     const char *end_reason;  /* for that deadline */
     bool is_killed;          /* [kill_at_ms] has passed */
     bool is_unreachable;     /* it has closed its socket, or is given up for not connecting */
-    bool has_last_event;     /* the shutdown has ended its events */
+    bool has_last_event;     /* the shutdown or a failed check has ended its events */
     bool has_worked;         /* it has reported a position, or finished a shard */
     int connect_kills;       /* how many processes in a row were killed for not connecting */
     struct failures failures;
@@ -43,7 +43,7 @@ struct shared_process {
 };
 
 /* Whether a process runs that can be given shards. */
-bool shared_process_is_connected(const struct shared_process *process);
+bool shared_process_is_available(const struct worker *worker);
 
 /* Starts and kills the process as needed, and writes the events that the tasks have queued. Does
  * nothing without --all-shards. Returns when to call it again. */

@@ -122,7 +122,7 @@ static bool must_wait(const struct work_task *task, int64_t now_ms)
 {
     const struct shared_process *process = &task->worker->process;
     if (process->command != nullptr) {
-        return !shared_process_is_connected(process) || channel_is_full(process->channel);
+        return !shared_process_is_available(task->worker) || channel_is_full(process->channel);
     }
     if (task->kind == TASK_DISCARD) {
         /* In a shutdown, no process will come that it could wait for. */

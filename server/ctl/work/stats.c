@@ -10,14 +10,16 @@ static const char only_failed[] =
     "the worker is not ready, because its work has only ever failed. It becomes ready when work on "
     "a shard succeeds. If it has no shard left, fix the cause and restart it";
 
-static bool has_only_failed(const struct work_stats *stats)
+static bool has_only_failed(const struct worker *worker)
 {
-    return stats->failures > 0 && !stats->has_succeeded;
+    bool has_check = worker->options.check != NULL;
+    bool has_succeeded = has_check ? worker->check.has_ever_passed : worker->stats.has_succeeded;
+    return worker->stats.failures > 0 && !has_succeeded;
 }
 
 void stats_warn_if_only_failed(struct worker *worker)
 {
-    if (has_only_failed(&worker->stats) && !worker->stats.has_warned) {
+    if (has_only_failed(worker) && !worker->stats.has_warned) {
         worker->stats.has_warned = true;
         log_event(LOG_LEVEL_WARN, "not_ready group=%s reason=\"%s\"", worker->options.group,
                   only_failed);
@@ -29,8 +31,14 @@ const char *stats_unready_reason(const struct worker *worker)
     if (!worker->has_ever_joined) {
         return "the worker has not joined its group; see its log";
     }
-    if (has_only_failed(&worker->stats)) {
+    if (has_only_failed(worker)) {
         return only_failed;
+    }
+    if (worker->check.state == CHECK_STARTING) {
+        return "the worker is not ready, because its command has yet to pass its check";
+    }
+    if (worker->check.state == CHECK_FAILED) {
+        return "the worker is not ready, because its command has failed its check; see its log";
     }
     if (worker->process.failures.count > 0) {
         return "the worker is not ready, because its command has failed, and has not run for five "

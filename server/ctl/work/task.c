@@ -26,6 +26,9 @@ enum { HEALTHY_MS = 60000, HEALTHY_WITH_PROGRESS_MS = 5000 };
  * The count begins at that with which the leader moves a shard. */
 constexpr int64_t BLOCKED_MS = 5000;
 
+/* The leader moves a job of --single within this time of its failed check. */
+constexpr int64_t MOVE_MS = 2000;
+
 static const char idle_advice[] =
     "a command that is only idle must print the line '$ROSTER_CONTROL alive'";
 static const char shared_idle_advice[] =
@@ -248,7 +251,14 @@ static int64_t healthy_at_ms(const struct work_task *task)
     if (task->worker->options.schedule != NULL) {
         return INT64_MAX;
     }
-    bool has_progress = task->offset > task->started_offset;
+    if (!check_allows_success(task->worker)) {
+        return INT64_MAX;
+    }
+    /* The check of a shared process says nothing about the errors of one shard. */
+    const struct options *options = &task->worker->options;
+    bool is_checked =
+        options->check != NULL && (!options->has_all_shards || task->has_failed_check);
+    bool has_progress = is_checked || task->offset > task->started_offset;
     return task->started_ms + (has_progress ? HEALTHY_WITH_PROGRESS_MS : HEALTHY_MS);
 }
 
@@ -257,6 +267,26 @@ static void note_healthy_run(struct work_task *task)
     failures_end_series(&task->failures);
     task->worker->stats.has_succeeded = true;
     backoff_reset(&task->restarts);
+}
+
+/* Whether the run of a job of --single has been stopped for its check. */
+static bool is_to_move(const struct work_task *task)
+{
+    return task->has_failed && task->has_failed_check && task->worker->options.single != NULL;
+}
+
+static void count_failure(struct work_task *task, const struct ending *ending)
+{
+    struct failures *failures = &task->failures;
+    task->has_failed_check &= task->has_failed;
+    failures_add(failures, ending->how);
+    if (task->has_failed_check) {
+        failures_continue(failures, task->worker->check.failures.error);
+    }
+    if (is_to_move(task)) {
+        failures->count = max(failures->count, FAILURES_TO_MOVE);
+    }
+    task->worker->stats.failures++;
 }
 
 static void count_result(struct work_task *task, const struct ending *ending, int64_t now_ms)
@@ -269,14 +299,13 @@ static void count_result(struct work_task *task, const struct ending *ending, in
         failures_note_line(&task->failures, span_from_cstr(task->position_error));
     }
     if (ending->has_failed) {
-        failures_add(&task->failures, ending->how);
-        task->worker->stats.failures++;
+        count_failure(task, ending);
     } else if (ending->was_stopped) {
         /* A shard may move before its command has had time to print anything. */
         if (shutdown_has_begun(&task->worker->shutdown)) {
             warn_if_no_offset(task);
         }
-    } else {
+    } else if (check_allows_success(task->worker)) {
         failures_end_series(&task->failures);
         task->worker->stats.has_succeeded = true;
     }
@@ -296,7 +325,8 @@ static int64_t take_restart_pause_ms(struct work_task *task, const struct ending
     if (ending->was_stopped || waits_for_schedule) {
         return 0;
     }
-    return backoff_next(&task->restarts);
+    int64_t pause_ms = backoff_next(&task->restarts);
+    return is_to_move(task) ? max(pause_ms, MOVE_MS) : pause_ms;
 }
 
 static void end_work(struct work_task *task, struct shim_report report)
@@ -381,7 +411,21 @@ void task_fail(struct work_task *task, struct span error, int64_t now_ms)
 {
     if (!task_is_stopped(task, now_ms)) {
         task->has_failed = true;
+        task->has_failed_check = false;
         failures_note_line(&task->failures, error);
+        task_stop(task, now_ms);
+    }
+}
+
+void task_fail_check(struct work_task *task, int64_t now_ms)
+{
+    bool is_working = task->kind == TASK_WORK && task->state == TASK_RUNNING;
+    if (is_working && !task_is_stopped(task, now_ms)) {
+        task->has_failed = true;
+        task->has_failed_check = true;
+    }
+    /* In a shared process, a load would delay the end of the events. */
+    if (is_working || task->worker->options.has_all_shards) {
         task_stop(task, now_ms);
     }
 }

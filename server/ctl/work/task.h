@@ -84,6 +84,7 @@ struct work_task {
     struct work_command *command; /* NULL with --all-shards */
     struct shared_run run;        /* with --all-shards */
     bool has_failed;              /* see task_fail() */
+    bool has_failed_check;        /* the last failure was that of --check */
     const char *position_error;   /* why an offset or cursor of this run was rejected, or NULL */
     bool has_reported;            /* the running command has reported something */
     bool has_run;                 /* with --cron: this task has begun the run that [offset] names */
@@ -131,6 +132,9 @@ void task_kill(struct work_task *task, int64_t now_ms);
 
 /* Like task_stop(), but the run counts as a failure, unless it was already told to stop. */
 void task_fail(struct work_task *task, struct span error, int64_t now_ms);
+
+/* Like task_fail(), with the error of --check. A load is only stopped. */
+void task_fail_check(struct work_task *task, int64_t now_ms);
 
 /* For the runner: the command has ended, and nothing of it runs any more. */
 void task_end_run(struct work_task *task, struct shim_report report);

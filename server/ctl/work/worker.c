@@ -5,6 +5,18 @@
 #include "server/system/clock.h"
 #include "server/system/log/log.h"
 
+struct command_spec worker_command_spec(const struct worker *worker, char **argv, char **env)
+{
+    return (struct command_spec){
+        .argv = argv,
+        .env = env,
+        .files = &worker->files,
+        .input_fd = worker->null_fd,
+        .watchdog_fd = worker->watchdog.write_end,
+        .shim_fd = worker->shim_fd,
+    };
+}
+
 void worker_forward(struct worker *worker, int fd, const char *shard, struct span line)
 {
     struct output *output = &worker->outputs[fd == STDOUT_FILENO ? WORKER_STDOUT : WORKER_STDERR];

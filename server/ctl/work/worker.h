@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 #include <uv.h>
 
+#include "server/ctl/work/check.h"
 #include "server/ctl/work/copies.h"
 #include "server/ctl/work/lease.h"
 #include "server/ctl/work/member.h"
@@ -41,6 +42,7 @@ struct worker {
     struct options options;
     const struct runner *runner;
     struct shared_process process; /* with --all-shards */
+    struct check check;
     struct work_transport *transport;
     struct probe_port *probe_port; /* NULL without --metrics-address */
     struct work_stats stats;
@@ -79,6 +81,9 @@ static inline bool worker_is_leaving(const struct worker *worker)
 {
     return shutdown_has_begun(&worker->shutdown) || worker->member.has_crashed;
 }
+
+/* What all commands have in common. The caller adds its callbacks. */
+struct command_spec worker_command_spec(const struct worker *worker, char **argv, char **env);
 
 /* Passes on a line of a command's output ([fd] 1) or errors (2). [shard] may be NULL. */
 void worker_forward(struct worker *worker, int fd, const char *shard, struct span line);

@@ -58,6 +58,7 @@ class Worker:
         stdout=None,
         under=(),
         program=ROSTERCTL,
+        selection=("--group", "g", "--topic", "jobs"),
     ):
         self.directory = pathlib.Path(directory)
         self.traces = self.directory / "traces"
@@ -71,10 +72,7 @@ class Worker:
                     "work",
                     "--bootstrap",
                     bootstrap,
-                    "--group",
-                    "g",
-                    "--topic",
-                    "jobs",
+                    *selection,
                     "--commit-interval",
                     "10ms",
                     *options,
