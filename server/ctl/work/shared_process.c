@@ -269,12 +269,17 @@ static void handle_crash(struct worker *worker, int64_t now_ms)
 {
     /* No response tells whether the standbys of our own shards are ready, but only that the group
      * has standbys. If none is ready, the shards start as cold as they would have here. */
-    bool may_have_standbys =
-        worker->standby.version != 0 && json_object_size(worker->assignment) > 0;
+    bool has_shards = json_object_size(worker->assignment) > 0;
+    bool may_have_standbys = has_shards && worker->standby.version != 0;
     bool is_repeated = now_ms < worker->process.crash_counts_until_ms;
     worker->process.crash_counts_until_ms = INT64_MAX; /* until check_health() */
     if (may_have_standbys || is_repeated) {
         member_crash(worker);
+    }
+    /* The shards now have back-offs of their own, which end at different times. If ours outlasted
+     * them, a lone worker would start them all together again. */
+    if (worker->member.has_crashed && has_shards) {
+        backoff_reset(&worker->process.restarts);
     }
 }
 
@@ -288,6 +293,9 @@ static void on_end(void *ctx, struct shim_report report)
     check_deadline(worker, now_ms);
 
     enum ending ending = ending_of(worker, report, now_ms);
+    if (is_crash(process, ending, report)) {
+        handle_crash(worker, now_ms); /* first, since it may shorten the back-off */
+    }
     note_ending(worker, ending, report, now_ms);
     if (has_connected(process)) {
         process->connect_kills = 0;
@@ -296,9 +304,6 @@ static void on_end(void *ctx, struct shim_report report)
     }
     forget_state(worker);
     end_runs(worker, report.status, ending, now_ms);
-    if (is_crash(process, ending, report)) {
-        handle_crash(worker, now_ms);
-    }
 
     process->command = nullptr;
     channel_free(process->channel);

@@ -55,7 +55,7 @@ class Help(unittest.TestCase):
         for topic, command, count in (
             ("", "group list", 1),
             ("group set", "group set g", 5),
-            ("work", "work", 8),
+            ("work", "work", 11),
         ):
             options = re.findall(r"(--\S+) DURATION", rosterctl("help", *topic.split()).stdout)
             self.assertEqual(len(options), count)

@@ -1,6 +1,7 @@
 """A crash of the process of `--all-shards` can be its member's crash."""
 
 import os
+import re
 import signal
 
 from tests.integration.work import fixtures
@@ -78,6 +79,13 @@ class Crashes(AllShards):
         self.check_restart_in_place()
         self.crash()
         self.assertEqual(self.wait(self.leaves, "it does not leave"), ["cause=crash"])
+
+    def test_the_back_off_of_the_shards_replaces_that_of_the_process(self):
+        worker = self.start_with_standbys()
+        for number in 2, 3, 4:
+            self.crash()
+            self.event("start", number=number)
+        self.assertEqual(re.findall(r"command_failed .* pause_ms=(\d+)", worker.log()), ["500"] * 3)
 
     def test_the_status_0_is_no_crash(self):
         self.start_with_standbys(script='head -n 1 >>"$T/events"')
