@@ -2,12 +2,15 @@
 
 #include <stdio.h>
 
+#include "rpc/base/minmax.h"
 #include "server/ctl/work/environment.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
 #include "server/system/log/log.h"
 
 constexpr int64_t FAILURES_TO_STOP = 3;
+/* The doctor takes work with a lower count to have resumed, and a higher one would move it. */
+constexpr int64_t FAILURES_TO_SHOW = FAILURES_TO_MOVE - 1;
 
 /* ---- The watched run ---- */
 
@@ -41,13 +44,14 @@ static void stop_work(struct worker *worker, int64_t now_ms)
     }
 }
 
-/* After a crash the shards are new tasks, and the leader knows no error of theirs. They would seem
- * healthy for the whole start of a command that has not recovered. */
+/* Without this, shards would seem healthy for the whole start of a command that has not recovered.
+ * After a crash of their member, the leader does not even know their error. */
 static void show_error(struct worker *worker)
 {
     for (struct work_task *task = worker->tasks; task != nullptr; task = task->next) {
         if (task->kind == TASK_WORK && task->state == TASK_RUNNING) {
-            failures_continue(&task->failures, worker->check.failures.error);
+            task->failures.count = max(task->failures.count, FAILURES_TO_SHOW);
+            failures_set_error(&task->failures, worker->check.failures.error);
             task->has_failed_check = true;
         }
     }

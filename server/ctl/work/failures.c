@@ -37,9 +37,8 @@ void failures_add(struct failures *failures, const char *how)
     json_decref(line);
 }
 
-void failures_continue(struct failures *failures, const char *error)
+void failures_set_error(struct failures *failures, const char *error)
 {
-    failures->count = max(failures->count, 1);
     snprintf(failures->error, sizeof failures->error, "%s", error);
 }
 

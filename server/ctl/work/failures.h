@@ -29,8 +29,8 @@ void failures_note_line(struct failures *failures, struct span line);
 /* Counts a failure. Its text is [how], such as "status=1", and the last line. */
 void failures_add(struct failures *failures, const char *how);
 
-/* Shows [error] for work that is still failing, without counting a further failure. */
-void failures_continue(struct failures *failures, const char *error);
+/* Replaces the text of the last failure. */
+void failures_set_error(struct failures *failures, const char *error);
 
 /* The work has succeeded. */
 void failures_end_series(struct failures *failures);

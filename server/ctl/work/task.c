@@ -281,7 +281,7 @@ static void count_failure(struct work_task *task, const struct ending *ending)
     task->has_failed_check &= task->has_failed;
     failures_add(failures, ending->how);
     if (task->has_failed_check) {
-        failures_continue(failures, task->worker->check.failures.error);
+        failures_set_error(failures, task->worker->check.failures.error);
     }
     if (is_to_move(task)) {
         failures->count = max(failures->count, FAILURES_TO_MOVE);

@@ -158,7 +158,7 @@ class SharedProcess(Checked):
         self.wait(lambda: self.worker.log().count("joined") == 2, "it does not join")
         self.wait_heartbeats()
         failure = self.wait(lambda: node.of("heartbeat")[-1].body.get("failures"), "no error")[A]
-        self.assertEqual((failure["count"], failure["last_error"]), (1, ERROR))
+        self.assertEqual((failure["count"], failure["last_error"]), (2, ERROR))
         self.recover()
         self.wait(lambda: self.sent("failures")[-1]["count"] == 0, "it is still failing")
 
