@@ -84,6 +84,19 @@ static void limit_life(struct shared_process *process, int64_t end_by_ms, const 
     }
 }
 
+static struct shim_deadlines shim_deadlines_of(const struct worker *worker, int64_t kill_at_ms)
+{
+    if (worker->process.is_terminated) {
+        return (struct shim_deadlines){.term_at_ms = 0, /* at once */
+                                       .kill_at_ms = kill_at_ms,
+                                       .stop_timeout_ms = worker->options.stop_timeout_ms,
+                                       .kill_mode = SHIM_KILL_CONTROL_GROUP};
+    }
+    /* Nothing gets SIGTERM. The process has had its stop events. A child that outlives it would
+     * seem to work on, and might take the end of its loop for that of its shard. */
+    return command_kill_deadlines(kill_at_ms);
+}
+
 /* Returns whether the shim has the deadline of every run. */
 static bool update_deadline(struct worker *worker)
 {
@@ -93,9 +106,7 @@ static bool update_deadline(struct worker *worker)
     if (deadline.at_ms == process->kill_at_ms && !process->is_deadline_unsent) {
         return true;
     }
-    /* Nothing gets SIGTERM. The process has had its stop events. A child that outlives it would
-     * seem to work on, and might take the end of its loop for that of its shard. */
-    struct shim_deadlines deadlines = command_kill_deadlines(deadline.at_ms);
+    struct shim_deadlines deadlines = shim_deadlines_of(worker, deadline.at_ms);
     process->is_deadline_unsent = !command_set_deadlines(process->command, &deadlines);
     /* A shim that takes no message has a deadline that we must enforce, too. */
     if (!process->is_deadline_unsent || deadline.at_ms < process->kill_at_ms) {
@@ -172,7 +183,8 @@ static enum ending ending_of(const struct worker *worker, struct shim_report rep
     bool shares_our_signal =
         report.was_signalled && signals_stop_count() != process->stop_signals_before;
     bool is_killed_for_another = process->is_killed && !process->is_unreachable;
-    if (shares_our_signal || is_killed_for_another || process->has_last_event) {
+    bool is_told_to_end = process->has_last_event || process->is_terminated;
+    if (shares_our_signal || is_killed_for_another || is_told_to_end) {
         return ENDING_EXPECTED;
     }
     /* The status alone is no proof. PHP's die(), for one, exits with 0. */
@@ -389,6 +401,11 @@ static void check_shutdown(struct worker *worker, int64_t now_ms)
     }
     limit_life(process, now_ms + worker->options.stop_timeout_ms,
                "the time for the shutdown is over");
+    /* No event would reach it, and it has no work to stop. */
+    if (!has_connected(process) && !process->is_terminated) {
+        process->is_terminated = true;
+        process->is_deadline_unsent = true;
+    }
     if (worker_is_done(worker)) {
         process->has_last_event = channel_end(process->channel);
     }

@@ -28,12 +28,13 @@ struct shared_process {
     int stop_signals_before; /* signals_stop_count() when it was started */
     int64_t kill_at_ms;      /* the deadline that the shim has */
     const char *kill_reason; /* for that deadline */
-    bool is_deadline_unsent; /* the shim's socket was full */
+    bool is_deadline_unsent; /* the shim has yet to take the last change */
     int64_t end_by_ms;       /* the deadline of the process itself, whatever it runs */
     const char *end_reason;  /* for that deadline */
     bool is_killed;          /* [kill_at_ms] has passed */
     bool is_unreachable;     /* it has closed its socket, or is given up for not connecting */
     bool has_last_event;     /* the shutdown or a failed check has ended its events */
+    bool is_terminated;      /* it gets SIGTERM, since it had not connected at the shutdown */
     bool has_worked;         /* it has reported a position, or finished a shard */
     int connect_kills;       /* how many processes in a row were killed for not connecting */
     struct failures failures;

@@ -23,7 +23,7 @@ static const struct stall_cause unconfirmed_stop = {
     .location = "the stop event, which the command has not confirmed with a flushed line 'stopped'",
     .advice =
         "the command must answer each stop event on its socket with the event's control and ' "
-        "stopped', and flush that line",
+        "stopped', and flush that line; if it forks, only one process may read the socket",
 };
 static const struct stall_cause unanswered_prepare = {
     .location = "the prepare event, which the command has not answered",

@@ -11,7 +11,7 @@ import sys
 import unittest
 
 from tests.harness import machine
-from tests.integration.work.test_all_shards import PUPPET, A, AllShards, B, connected
+from tests.integration.work.test_all_shards import LISTEN, PUPPET, A, AllShards, B, connected
 
 NOTE_PATH = 'echo "$ROSTER_SOCKET" >>"$T/paths"; '
 AWAIT_GO = 'until [ -e "$T/go" ]; do sleep 0.05; done; '
@@ -119,8 +119,17 @@ roster.recv(1)"""
         worker.wait_log("command_killed")
         self.event("start")
 
+    def test_a_shutdown_terminates_a_process_that_has_not_connected(self):
+        worker = self.launch({A: 5}, "sleep 999", "--stop-timeout=1h")
+        worker.wait_log("assigned")
+        worker.signal(signal.SIGTERM)
+        self.assertEqual(worker.wait(), 0)
+        self.assertNotIn("command_failed", worker.log())
+
     def test_a_process_that_connects_in_a_shutdown_meets_the_end(self):
-        worker = self.launch({A: 5}, AWAIT_GO + connected(PUPPET), "--stop-timeout=1h")
+        script = """trap '' TERM; echo >"$T/started"; """ + AWAIT_GO + connected(LISTEN)
+        worker = self.launch({A: 5}, script, "--stop-timeout=1h")
+        worker.wait_trace("started")
         worker.wait_log("assigned")
         worker.signal(signal.SIGTERM)
         worker.wait_log("left group=g")
