@@ -36,6 +36,12 @@ static void check_symptom(struct check *check, enum finding_code code)
         return;
     }
 
+    /* A shard that has failed on several workers names none of them. In an outage, the only named
+     * member is just the last whose shards have not moved yet. */
+    if (code == FINDING_FAILING && finding->count > member->shards_count) {
+        return;
+    }
+
     const struct group *group = check->slot->committed;
     bool can_drain = group->consumer != NULL || !group_has_custom_assignor(group);
     if (!can_drain) {

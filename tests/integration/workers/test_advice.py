@@ -111,6 +111,17 @@ class Failures(Case):
         found = self.until_finding("failing", lambda f: f["count"] == 6, lambda: self.work(failing))
         self.assertIn("A service that it uses", found["advice"])
 
+    def test_an_outage_is_not_blamed_on_the_worker_whose_shards_have_stayed(self):
+        self.begin_with_three_workers()
+        self.pin("w0", *self.members[0].shards)
+        failing = {f"jobs/{partition}": None for partition in range(6)}
+        found = self.until_finding(
+            "failing",
+            lambda found: (found["count"], found["members"]) == (6, ["w0"]),
+            lambda: self.work(failing),
+        )
+        self.assertIn("A service that it uses", found["advice"])
+
     def test_failures_at_another_offset_do_not_count(self):
         self.begin_with_three_workers()
         self.until_it_follows({"jobs/1": {"offset": 900}})
