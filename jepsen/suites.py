@@ -60,6 +60,7 @@ SHORT_FLOORS = {
     "membership": ("node_changes",),
     "backups": ("backups",),
     "few_workers": ("handovers", "offsets_read", "versions_seen"),
+    "services": ("handovers", "offsets_read", "crashed_commands"),
 }
 
 SUITES = {
@@ -143,6 +144,22 @@ SUITES = {
                 "versions_seen": 100,
                 "duplicates": 10,
                 "withheld": 5,
+            },
+        ),
+        Suite(
+            "services",
+            "the commands of rosterctl work crash, freeze and fail, while nodes fail",
+            ("kill-leader", "isolate-leader", "partition-with-clients", "pause-leader"),
+            workloads=("probe", "services"),
+            settings={"group.shard.backoff.max.ms": 4000},  # the other suites have no strikes
+            floors={
+                "leader_changes": 1,
+                "handovers": 50,
+                "offsets_read": 500,
+                "crashed_commands": 20,
+                "frozen_commands": 5,
+                "failed_loads": 5,
+                "failed_work": 20,
             },
         ),
         Suite(

@@ -20,6 +20,8 @@ to one journal, so its order is that in which things happened:
     drained     the cluster has reported that the worker is drained; undrain: that is about to end
     lasted      its member has existed throughout that drain, and NUMBER elections
     kill, term, stop, cut, remove, duplicate, delete, withhold, pause, drain    a fault
+    crash, crash_all, freeze, freeze_all, poison, outage, bad_release           an incident
+    crashed, frozen, load_failed, work_failed    what an incident has done to a command
     spared      the fault has ended early
     stuck       shards were left alone, or shared unevenly, for far longer than any fault lasts
 
@@ -315,6 +317,10 @@ def count(groups):
         "deletions": lines_of["gone"],
         "duplicates": lines_of["duplicate"],
         "withheld": lines_of["withheld"],
+        "crashed_commands": lines_of["crashed"],
+        "frozen_commands": lines_of["frozen"],
+        "failed_loads": lines_of["load_failed"],
+        "failed_work": lines_of["work_failed"],
         "pauses": lines_of["paused"],
         "seeks": lines_of["sought"],
         "drains": lines_of["lasted"],

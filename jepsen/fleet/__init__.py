@@ -21,6 +21,7 @@ from jepsen.checkers.owners import parse
 from jepsen.lab.lab import WORKERS_PORT
 from tests.harness import timing
 
+from .incidents import INCIDENTS, Incidents
 from .operator import Operator
 from .router import Router
 from .stuck_member import StuckMember
@@ -28,6 +29,7 @@ from .stuck_member import StuckMember
 WORKERS, SHARDS, TOPIC = 3, 4, "workers"
 SESSION_S = 3
 WAIT_S = 10
+SERVICE_KINDS = ("service", "lone", "daemon")
 ALL_SHARDS_COMMAND = [
     sys.executable,
     "-IS",
@@ -37,18 +39,19 @@ Worker = collections.namedtuple("Worker", "process place member_name")
 
 
 class Group:
-    """[kind]: "shards", "shared" (--all-shards), "named", "single" or "cron". [places]: one for
-    each worker."""
+    """[kind]: "shards", "shared" (--all-shards), "named", "single" or "cron". The kinds for
+    incidents.py are "service" (--all-shards with standbys), "lone" (the same with one worker) and
+    "daemon" (--single). [places]: one for each worker."""
 
     def __init__(self, fleet, name, kind, places):
         self.fleet = fleet
         self.lab = fleet.lab
         self.name = name
         self.kind = kind
-        self.places = places
+        self.places = places[:1] if kind == "lone" else places
         self.rng = random.Random(f"{fleet.seed}/{name}")
         self.topic = name if kind == "named" else TOPIC
-        if kind in ("shards", "shared"):
+        if kind in ("shards", "shared", "service", "lone"):
             self.shards = [str(n) for n in range(SHARDS)]
         elif kind == "named":
             self.shards = [f"bot-{n}" for n in range(SHARDS)]
@@ -62,6 +65,7 @@ class Group:
         self.read_bytes = 0  # how much of the journal self.owners reflects
         self.duplicates = set()  # names of the workers that began with another's member name
         self.operator = Operator(self)
+        self.incidents = Incidents(self)
 
     def note(self, what, worker="-", shard="-", number=0, epoch=0):
         """Appends a line to the journal. checkers/owners.py describes the fields."""
@@ -74,13 +78,17 @@ class Group:
         name = next(self.names)
         member_name = member_name or name
         shared = ["--group", self.name, "--topic", self.topic]
+        service = [*shared, "--all-shards", "--warm-up", "--prepare-timeout=2s"]
         work = {
             "shards": shared,
             "shared": [*shared, "--all-shards"],
             "named": shared,
             "single": ["--single", self.name],
             "cron": ["--single", self.name, "--cron", "* * * * * *", "--missed", "all"],
-        }
+            "service": service,
+            "lone": service,
+            "daemon": ["--single", self.name],
+        }[self.kind]
         bootstrap = ["-b", ",".join(nodes)] if nodes else self.lab.worker_options(self.rng)
         if self.fleet.faults:
             timeouts = [f"--session-timeout={SESSION_S}s", "--stop-timeout=400ms"]
@@ -88,12 +96,16 @@ class Group:
         else:
             timeouts = []
             on_term = "graceful"
-        command = ALL_SHARDS_COMMAND if self.kind == "shared" else [self.lab.programs.shard_command]
+        is_shared = "--all-shards" in work
+        command = ALL_SHARDS_COMMAND if is_shared else [self.lab.programs.shard_command]
+        if self.kind in SERVICE_KINDS:
+            work += self.incidents.options(name)
+            command = [*self.incidents.launcher(name), *command]
         argv = [
             self.lab.programs.rosterctl,
             "work",
             *bootstrap,
-            *work[self.kind],
+            *work,
             "--name",
             member_name,
             "--address",
@@ -154,7 +166,9 @@ class Group:
         self.replace_fenced_duplicates()
         assignments = self.assignments()
         counts = [assignments[name] for name in self.workers]
-        return sum(counts) == len(self.shards) and max(counts) - min(counts) <= 1
+        # After an incident, ejections and strikes keep shards from a worker for minutes.
+        is_balanced = self.kind in SERVICE_KINDS or max(counts) - min(counts) <= 1
+        return sum(counts) == len(self.shards) and is_balanced
 
     def is_steady(self, since_ns):
         """Whether all workers have worked on all shards since then, and no command has begun."""
@@ -195,6 +209,8 @@ class Group:
             if self.kind == "named":
                 for shard in self.shards:
                     self.create_shard(shard)
+            if self.kind == "service":
+                self.incidents.want_standbys()
             for place in self.places:
                 self.add_worker(place)
             self.settle()
@@ -212,8 +228,10 @@ class Group:
             fault = self.rng.choice((fault, "delete"))
         if fault == "withhold" and len(self.shards) == 1:
             fault = "duplicate"  # a stuck member would never get the only shard
+        if self.kind == "daemon" and fault in ("poison", "outage", "bad_release"):
+            fault = self.rng.choice(("crash", "freeze"))  # its command has no faults of its own
         self.note(fault, name)
-        getattr(self, fault)(name)
+        getattr(self.incidents if fault in INCIDENTS else self, fault)(name)
 
     # The faults
 
@@ -296,8 +314,9 @@ class Stuck(Exception):
 
 
 class Fleet:
-    """[kinds]: of the groups. [faults]: names of Group's methods, of which [count] happen at most,
-    each after a pause of up to [rest_s]. [is_watched]: groups with several shards have a Router."""
+    """[kinds]: of the groups. [faults]: names of methods of Group and Incidents, of which [count]
+    happen at most, each after a pause of up to [rest_s]. [is_watched]: groups with several shards
+    have a Router."""
 
     def __init__(
         self, lab, seed, out, kinds, faults, count=float("inf"), rest_s=4.0, is_watched=False

@@ -53,6 +53,7 @@ WORKLOADS = {
     "backups": None,  # backups: backups.Backups, likewise
     "few_workers": None,  # fewer workers, without named shards
     "steady_workers": None,  # workers with default settings, and without faults of their own
+    "services": None,  # workers whose commands crash, freeze and fail: fleet/incidents.py
 }
 WORKER_FAULTS = ("kill", "term", "stop", "remove", "duplicate", "withhold")
 FLEETS = {  # the kinds of groups, and the faults
@@ -66,6 +67,7 @@ FLEETS = {  # the kinds of groups, and the faults
     ),
     "few_workers": (("shards", "shared", "single", "cron"), WORKER_FAULTS),
     "steady_workers": (("shards", "shards", "shared"), ()),
+    "services": (fleet.SERVICE_KINDS * 2, (*fleet.INCIDENTS, "remove")),
 }
 REAL_CLIENT_TOPICS = {"real_clients": 6}
 TOPIC_S = 30.0  # for creating all topics
