@@ -18,6 +18,7 @@ from tests.harness.timing import wait_until
 from tests.integration.gateway import testbed
 
 APPLICATION = pathlib.Path(__file__).with_name("application.py")
+SERVICE = APPLICATION.with_name("service.py")
 THRESHOLD_S = 12
 WAIT_S = 120 + 30 * timing.TIMEOUT_FACTOR
 PARTITIONS = 2
@@ -204,6 +205,12 @@ class Group:
     def command(self, script, *options):
         names = "--group", self.name, "--topic", self.name
         return self.spawn("rosterctl", "work", *names, *options, "--", "sh", "-c", script)
+
+    def service(self, name, *options):
+        names = "--group", self.name, "--topic", self.name, "--name", name
+        command = sys.executable, "-S", SERVICE, name, str(self.started)
+        work = "rosterctl", "work", "--all-shards", "--warm-up"
+        return self.spawn(*work, *names, *options, "--", *command)
 
     def consumer(self, *topics, **settings):
         topics = topics or [self.day.orders]

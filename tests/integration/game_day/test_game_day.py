@@ -11,7 +11,12 @@ import time
 
 import pytest
 
-from tests.integration.game_day import cluster_incidents, group_incidents, healthy
+from tests.integration.game_day import (
+    cluster_incidents,
+    group_incidents,
+    healthy,
+    service_incidents,
+)
 from tests.integration.game_day.environment import THRESHOLD_S, Day, Group
 from tests.integration.gateway import testbed
 
@@ -24,8 +29,9 @@ pytestmark = [
 ]
 
 
-def cases(module):
-    return [f for name, f in vars(module).items() if inspect.isfunction(f) and name[0] != "_"]
+def cases(*modules):
+    members = [member for module in modules for member in vars(module).items()]
+    return [f for name, f in members if inspect.isfunction(f) and name[0] != "_"]
 
 
 def play(day, incident):
@@ -45,7 +51,7 @@ def day(request):
             day.every(1, day.watch)
             for start, group in zip(cases(healthy), day.healthy):
                 day.futures[start] = pool.submit(start, group)
-            for incident in cases(group_incidents):
+            for incident in cases(group_incidents, service_incidents):
                 if f"test_group_incident[{incident.__name__}]" in selected:
                     time.sleep(1)  # spreads the load
                     day.futures[incident] = pool.submit(play, day, incident)
@@ -54,7 +60,7 @@ def day(request):
             day.ended.set()
 
 
-@pytest.mark.parametrize("incident", cases(group_incidents))
+@pytest.mark.parametrize("incident", cases(group_incidents, service_incidents))
 def test_group_incident(day, incident):
     day.futures[incident].result()
 
