@@ -23,7 +23,7 @@ enum {
     STATE_SIZE_OFFSET = 64,
     STATE_SIZE_TEXT = 48,     /* offset metadata, a regex or a staged part */
     STATE_SIZE_MEMBER = 512,  /* also a pending member id */
-    STATE_SIZE_WORKER = 256,  /* extra per worker, for its lease, loads and warm-up */
+    STATE_SIZE_WORKER = 512,  /* extra per worker, for its lease, loads, warm-up and plan */
     STATE_SIZE_PROTOCOL = 32, /* of a member */
     STATE_SIZE_NAME = 16,     /* a topic that is subscribed to by name or by regex */
     STATE_SIZE_RANGE = 128,   /* a partition range in a consumer group */
