@@ -103,6 +103,7 @@ add_library(admin STATIC
     routes/named_shards.c
     routes/owner_epoch.c
     routes/placement_fields.c
+    routes/page_standbys.c
     routes/quotas.c
     routes/shard_change.c
     routes/shard_holders.c

@@ -150,6 +150,7 @@ add_library(core STATIC
     group/runtime/session_fence.c
     group/runtime/session_timeout.c
     group/runtime/session_view.c
+    group/runtime/standby_copies.c
     group/worker/departed.c
     group/worker/shard_id.c
     group/worker/worker_check.c

@@ -109,6 +109,7 @@ CORE_PUBLIC = (
     # Read-only views of what is not replicated.
     "view/",
     "group/admin/group_state.h",
+    "group/runtime/standby_copies.h",
     "offsets/offset_history.h",
     "request/rejected_commits.h",
     "topics/shard_returns.h",

@@ -28,7 +28,7 @@ enum leftover {
 };
 
 /* The best of a shard's standbys: see check_standbys.c. */
-enum standby_stage { STANDBY_NONE, STANDBY_LOADING, STANDBY_READY };
+enum standby_stage { STANDBY_NONE, STANDBY_LOADING, STANDBY_BESIDE_OWNER, STANDBY_READY };
 
 struct shard_track {
     /* A member.id, from check_members() to check_shards(); 0: none. */

@@ -1,4 +1,5 @@
 /* Finds running shards that have lacked a ready standby for long, in a group that wants standbys.
+ * One in the owner's rack does not count if another rack has a worker that only lacks the room.
  *
  * A healthy group lacks some after a start, a deploy, a takeover or a failover. So a shard's timer
  * runs only while the members stay the same, and a standby that has yet to load is excused while
@@ -14,28 +15,33 @@
 constexpr int64_t UNPROTECTED_THRESHOLDS = 5;
 constexpr int32_t SHARDS_PER_STEP = 16;
 
-static bool contains(struct range_set set, uint64_t topic, int32_t partition)
+static enum standby_stage stage_of(const struct standby_copy *copy)
 {
-    return ranges_find(set.ranges, set.count, topic, partition) != nullptr;
+    if (copy == nullptr || !standby_copy_stands_by(copy)) {
+        return STANDBY_NONE;
+    }
+    if (!copy->is_ready) {
+        return STANDBY_LOADING;
+    }
+    return copy->is_beside_owner ? STANDBY_BESIDE_OWNER : STANDBY_READY;
 }
 
 /* Marks the shards for which the member is the standby. Returns how many of them are ready. */
-static int32_t mark_shards(struct check *check, struct standby_view view)
+static int32_t mark_shards(struct check *check, struct standby_copies copies)
 {
     int32_t ready_count = 0;
-    for (int32_t i = 0; i < view.shards.count; i++) {
-        struct range range = view.shards.ranges[i];
-        struct topic_track *topic = sorted_array_find(&check->track->topics, range.topic);
-        int32_t end = topic == nullptr ? 0 : min(ranges_end_of(range), topic->count);
-        for (int32_t partition = range.first; partition < end; partition++) {
-            struct shard_track *shard = &topic->shards[partition];
-            if (contains(view.ready, range.topic, partition)) {
-                shard->standby = STANDBY_READY;
-                ready_count++;
-            } else if (shard->standby == STANDBY_NONE) {
-                shard->standby = STANDBY_LOADING;
-            }
+    for (int32_t i = 0; i < copies.count; i++) {
+        const struct standby_copy *copy = &copies.at[i];
+        struct topic_track *topic = sorted_array_find(&check->track->topics, copy->topic);
+        if (topic == nullptr || copy->partition >= topic->count) {
+            continue;
         }
+        struct shard_track *shard = &topic->shards[copy->partition];
+        enum standby_stage stage = stage_of(copy);
+        if (stage > shard->standby) {
+            shard->standby = (uint8_t)stage;
+        }
+        ready_count += stage > STANDBY_LOADING;
     }
     return ready_count;
 }
@@ -49,8 +55,8 @@ static int32_t mark_standbys(struct check *check)
         const struct member *member = group_member_by_id(check->slot->committed, id);
         if (member != nullptr) {
             struct standby_view view = member_view_standby(check->slot, member);
-            ready_count += mark_shards(check, view);
-            check_step(check, (size_t)range_set_partitions(&view.shards) * YIELD_STEP_BYTES);
+            ready_count += mark_shards(check, view.copies);
+            check_step(check, (size_t)view.copies.count * YIELD_STEP_BYTES);
         }
     }
     return ready_count;
@@ -100,6 +106,7 @@ static void choose_remedy(struct check *check, struct finding *finding)
 {
     struct range shard = finding->shards[0];
     bool has_candidate = false;
+    bool is_beside_owner = false;
     for (int32_t i = 0; i < check->result.members.count; i++) {
         uint64_t id = check->result.members.at[i].id;
         const struct member *member = group_member_by_id(check->slot->committed, id);
@@ -107,7 +114,10 @@ static void choose_remedy(struct check *check, struct finding *finding)
             continue;
         }
         struct standby_view view = member_view_standby(check->slot, member);
-        if (contains(view.shards, shard.topic, shard.first)) {
+        enum standby_stage stage =
+            stage_of(standby_copies_find(view.copies, shard.topic, shard.first));
+        is_beside_owner |= stage == STANDBY_BESIDE_OWNER;
+        if (stage == STANDBY_LOADING) {
             check_name_member(check, FINDING_NO_STANDBY, id);
             finding_set_detail(finding, "the standby has not loaded its copy");
             finding->remedy = REMEDY_STANDBY_NOT_READY;
@@ -119,7 +129,12 @@ static void choose_remedy(struct check *check, struct finding *finding)
         check_step(check, member_bytes(member));
     }
 
-    if (has_candidate) {
+    if (is_beside_owner) {
+        finding_set_detail(finding,
+                           "the other racks have no room for a copy, so the loss of the owner's "
+                           "rack would be cold");
+        finding->remedy = REMEDY_RACK_COLD;
+    } else if (has_candidate) {
         finding_set_detail(finding, "the other workers have no room for more standbys");
         finding->remedy = REMEDY_STANDBYS_FULL;
     } else {

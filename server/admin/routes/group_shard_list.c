@@ -18,6 +18,7 @@
 #include "server/admin/routes/cursor_fields.h"
 #include "server/admin/routes/group_summary.h"
 #include "server/admin/routes/member.h"
+#include "server/admin/routes/page_standbys.h"
 #include "server/admin/routes/placement_fields.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/rebalance_history.h"
@@ -86,6 +87,7 @@ struct listing {
     bool has_hidden_topics;
     bool has_requirements;  /* a listed topic has some */
     struct offers **offers; /* parallel to topics.ids; NULL: not needed so far */
+    struct page_standbys standbys;
 
     /* Of the shards that match all filters but the status. */
     int64_t counts[SHARD_STATUSES];
@@ -442,7 +444,18 @@ static void find_offers(struct listing *list)
     }
 }
 
-/* Counts steps, but does not yield. */
+/* Finds the standbys that write_placement() needs for the page. May yield. */
+static void find_standbys(struct listing *list)
+{
+    struct exchange *exchange = list->exchange;
+    struct range *shards = arena_alloc_raw(&exchange->arena, (size_t)list->count * sizeof *shards);
+    for (int32_t i = 0; i < list->count; i++) {
+        const struct entry *entry = list->page[i];
+        shards[i] = (struct range){list->topics.ids[entry->topic], entry->partition, 1};
+    }
+    list->standbys = page_standbys_find(exchange, list->topics.group, shards, list->count);
+}
+
 static void write_placement(const struct listing *list,
                             const struct row *row,
                             const struct entry *entry)
@@ -457,8 +470,7 @@ static void write_placement(const struct listing *list,
                                           requirements_of(topic, partition));
         placement_fields_set_missing(out, offers, missing);
     }
-    list->exchange->yield->steps +=
-        placement_fields_set_standbys(out, row->slot, topic->id, partition);
+    page_standbys_set(out, &list->standbys, row->slot, topic->id, partition);
 }
 
 static void write_row(const struct listing *list,
@@ -602,5 +614,6 @@ void group_shard_list_respond(struct exchange *exchange, const void *response)
     if (list.has_requirements) {
         find_offers(&list);
     }
+    find_standbys(&list);
     write_page(&list);
 }

@@ -230,12 +230,16 @@ static const char *role_of(const struct group_slot *slot, const struct member *m
     return names[member_view_role(slot, member)];
 }
 
-static void copy_standby(struct arena *arena, struct standby_view view, struct member_copy *copy)
+static void copy_standby(struct standby_view view, struct member_copy *copy)
 {
     if (view.is_capable) {
-        struct range_set ready = range_set_and(arena, &view.ready, &view.shards);
-        copy->standby_count = range_set_partitions(&view.shards);
-        copy->ready_standby_count = range_set_partitions(&ready);
+        copy->standby_count = 0;
+    }
+    for (int32_t i = 0; i < view.copies.count; i++) {
+        if (standby_copy_stands_by(&view.copies.at[i])) {
+            copy->standby_count++;
+            copy->ready_standby_count += view.copies.at[i].is_ready;
+        }
     }
 }
 
@@ -266,7 +270,7 @@ const struct member_copy *member_copy(struct arena *arena,
     };
     if (member->consumer != NULL) {
         copy_consumer(arena, member, copy);
-        copy_standby(arena, member_view_standby(slot, member), copy);
+        copy_standby(member_view_standby(slot, member), copy);
     } else if (span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
         if (member->protocols->count > 0) {
             copy->subscription = arena_copy(arena, member->protocols->at[0].metadata);

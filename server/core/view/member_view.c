@@ -82,5 +82,5 @@ struct standby_view member_view_standby(const struct group_slot *slot, const str
     if (standby == NULL) {
         return (struct standby_view){0};
     }
-    return (struct standby_view){true, standby->shards, standby->ready};
+    return (struct standby_view){true, standby->copies};
 }

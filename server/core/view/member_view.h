@@ -7,7 +7,7 @@
 
 #include <stdint.h>
 
-#include "server/core/state/ranges/range_set.h"
+#include "server/core/group/runtime/standby_copies.h"
 
 struct group_slot;
 struct member;
@@ -50,11 +50,10 @@ enum member_view_role member_view_role(const struct group_slot *slot, const stru
  * if it is at max_shards, has no capacity, or is not active. */
 bool member_view_has_room(const struct group_slot *slot, const struct member *member);
 
-/* The ranges are valid until the coordinator's next input. */
+/* The copies are valid until the coordinator's next input. */
 struct standby_view {
-    bool is_capable;         /* the worker has told this leader that it can be a standby */
-    struct range_set shards; /* for which it is the standby */
-    struct range_set ready;  /* of which it has a copy; some may be about to move to it instead */
+    bool is_capable; /* the worker has told this leader that it can be a standby */
+    struct standby_copies copies;
 };
 struct standby_view member_view_standby(const struct group_slot *slot, const struct member *member);
 

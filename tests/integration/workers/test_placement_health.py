@@ -1,6 +1,7 @@
 """The findings about requirements, standbys and balance appear and end with their causes."""
 
 import time
+from functools import partial
 
 from tests.harness import groups, placement
 from tests.integration.workers import test_health
@@ -110,6 +111,48 @@ class Standbys(Case):
         self.workers[1].loads = True
         self.expect()
         self.assert_never("no_standby")
+
+    def test_the_loss_of_a_rack_would_be_cold(self):
+        self.configure(standbys=1)
+        self.create("abcdefgh")
+        self.workers = [self.standby(name, rack="a") for name in ("one", "two", "three")]
+        self.assert_never("no_standby")  # nothing could be better
+
+        self.workers.append(self.standby("four", rack="b"))
+
+        def names_two_shards():
+            found = self.expect("no_standby")
+            return "rack would be cold" in found["message"] and len(found["shards"]) == 2
+
+        self.wait(names_two_shards, 10, "the copies beyond the bound are not found")
+        self.workers.append(self.standby("five", rack="b"))
+        self.expect()
+        self.assert_never("no_standby")
+
+    def test_each_page_of_shards_names_their_standbys(self):
+        self.configure(standbys=2)
+        self.create("jcehbgdaif")
+        self.workers = [self.standby(name, loads=name != "one") for name in ("one", "b", "c", "d")]
+
+        def pages_agree(sort):
+            self.beat()
+            path, rows = f"/v1/groups/g/shards?sort={sort}&limit=3", []
+            page = self.get(path)
+            while page["next"]:
+                rows += page["shards"]
+                page = self.get(f"{path}&after={page['next']}")
+            shown = {
+                row["shard"]: [(one["member_id"], one["ready"]) for one in row["standby_members"]]
+                for row in rows + page["shards"]
+            }
+            expected = {
+                shard: [(one.id, one.loads) for one in self.workers if shard in one.copies]
+                for shard in shown
+            }
+            return shown == expected and sum(map(len, shown.values())) == 20
+
+        for sort in "partition", "name", "-name":
+            self.wait(partial(pages_agree, sort), 10, f"other standbys are shown by {sort}")
 
     def test_max_shards_limits_the_standbys(self):
         self.configure(standbys=1, max_shards=2)

@@ -114,10 +114,7 @@ static void free_worker(struct worker_session *worker)
 {
     ensure(worker->long_poll == NULL);
     if (worker->standby != NULL) {
-        free(worker->standby->shards.ranges);
-        free(worker->standby->listed.ranges);
-        free(worker->standby->ready.ranges);
-        free(worker->standby->dropped.ranges);
+        free(worker->standby->copies.at);
         free(worker->standby);
     }
     free(worker->awaited.ranges);

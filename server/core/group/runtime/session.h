@@ -11,6 +11,7 @@
 #include <sys/queue.h>
 
 #include "rpc/kafka/schema.h"
+#include "server/core/group/runtime/standby_copies.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/state/ranges/range_set.h"
 #include "server/core/state/records/record.h"
@@ -19,16 +20,13 @@ struct group_runtime;
 
 enum session_kind { SESSION_PENDING, SESSION_CANDIDATE, SESSION_MEMBER };
 
-/* What the leader knows of a worker that can be a standby (group/consumer/placement/standbys.h).
- * The ranges are on the heap. */
+/* What the leader knows of a worker that can be a standby (group/consumer/placement/standbys.h). */
 struct standby_session {
-    int64_t version; /* of [listed] and [refresh_ms] */
+    int64_t version; /* of the listed copies and [refresh_ms] */
     int32_t refresh_ms;
-    bool is_known;            /* false: it has yet to report the list of an earlier leader */
-    struct range_set shards;  /* for which it is the standby */
-    struct range_set listed;  /* of which it is told to keep a copy */
-    struct range_set ready;   /* the listed ones of which it has one */
-    struct range_set dropped; /* they have left the list since it last confirmed a version */
+    bool is_known;                /* false: it has yet to report the list of an earlier leader */
+    bool has_unlisted;            /* some copies are DROPPED or RENEWED */
+    struct standby_copies copies; /* on the heap */
 };
 
 /* Additional session data of a worker (group/worker/). */

@@ -55,32 +55,30 @@ bool worker_standby_has_news(const struct worker_heartbeat *hb)
 
 /* The worker reports its whole list in one heartbeat, which must not exceed the limit of a request
  * even beside its offsets. */
-static void add_list(const struct worker_heartbeat *hb, const struct range_set *listed)
+static void add_list(const struct worker_heartbeat *hb, struct standby_copies copies)
 {
     struct worker_heartbeat_response *response = hb->response;
-    size_t count_max = (size_t)range_set_partitions(listed);
     size_t bytes = 0;
     response->has_standby_shards = true;
     response->standby_shards =
-        arena_alloc(hb->req->arena, count_max * sizeof *response->standby_shards);
-    for (int32_t i = 0; i < listed->count; i++) {
-        struct range range = listed->ranges[i];
-        const struct topic *topic = state_topic_by_id(hb->c->state, range.topic);
-        for (int32_t p = range.first; topic != nullptr && p < range.first + range.count; p++) {
-            if (!shard_names_exists(topic, p)) {
-                continue;
-            }
-            struct span id = shard_id_write(hb->req->arena, (struct shard_id){topic, p});
-            bytes += id.len + strlen("\"\":false,");
-            if (bytes > LIMIT_STANDBY_BYTES) {
-                return;
-            }
-            response->standby_shards[response->standby_shards_count++].shard = id;
+        arena_alloc(hb->req->arena, (size_t)copies.count * sizeof *response->standby_shards);
+    for (int32_t i = 0; i < copies.count; i++) {
+        const struct standby_copy *copy = &copies.at[i];
+        const struct topic *topic = state_topic_by_id(hb->c->state, copy->topic);
+        bool exists = topic != nullptr && shard_names_exists(topic, copy->partition);
+        if (!exists || !standby_copy_is_listed(copy)) {
+            continue;
         }
+        struct span id = shard_id_write(hb->req->arena, (struct shard_id){topic, copy->partition});
+        bytes += id.len + strlen("\"\":false,");
+        if (bytes > LIMIT_STANDBY_BYTES) {
+            return;
+        }
+        response->standby_shards[response->standby_shards_count++].shard = id;
     }
 }
 
-static void add_positions(const struct worker_heartbeat *hb, const struct range_set *listed)
+static void add_positions(const struct worker_heartbeat *hb, struct standby_copies copies)
 {
     const struct worker_heartbeat_request *request = hb->request;
     struct worker_heartbeat_response *response = hb->response;
@@ -91,7 +89,8 @@ static void add_positions(const struct worker_heartbeat *hb, const struct range_
         if (id.topic == nullptr) {
             continue;
         }
-        if (ranges_find(listed->ranges, listed->count, id.topic->id, id.partition) != nullptr) {
+        const struct standby_copy *copy = standby_copies_find(copies, id.topic->id, id.partition);
+        if (copy != nullptr && standby_copy_is_listed(copy)) {
             response->standby_positions[response->standby_positions_count++] =
                 worker_response_position(hb, id);
         }
@@ -123,10 +122,10 @@ void worker_standby_respond(const struct worker_heartbeat *hb)
         hb->response->standby_version = standby->version;
         hb->response->standby_refresh_ms = standbys_refresh_ms(hb->group);
         if (standby->is_known) {
-            add_list(hb, &standby->listed);
+            add_list(hb, standby->copies);
         }
     }
     if (hb->request->standby_fetch_count > 0) {
-        add_positions(hb, &standby->listed);
+        add_positions(hb, standby->copies);
     }
 }

@@ -54,7 +54,7 @@ core_test(worker group/worker fixture.c test_balance.c test_failures.c test_name
     test_crashes.c test_placement.c test_suspects.c test_sync.c)
 target_link_libraries(test_worker PRIVATE core_harness)
 core_test(stateful group/worker fixture.c service.c test_capacities.c test_failure_moves.c
-    test_move_log.c test_requirements.c test_standbys.c)
+    test_move_log.c test_requirements.c test_standby_moves.c test_standbys.c)
 target_link_libraries(test_stateful PRIVATE core_harness)
 core_test(rollover group/worker fixture.c test_rollover.c)
 target_link_libraries(test_rollover PRIVATE core_harness)

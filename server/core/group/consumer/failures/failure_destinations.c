@@ -12,11 +12,11 @@
 /* A member that may get shards of the move's topic. */
 struct candidate {
     const struct member *member;
-    int32_t position;       /* in the group */
-    uint64_t lacking;       /* group_requirements_lacking() */
-    struct range_set ready; /* its copies */
-    int64_t room;           /* how many more shards it may get */
-    double weight;          /* of its target, with the shards that it has got so far */
+    int32_t position; /* in the group */
+    uint64_t lacking; /* group_requirements_lacking() */
+    struct standby_copies copies;
+    int64_t room;  /* how many more shards it may get */
+    double weight; /* of its target, with the shards that it has got so far */
     double capacity;
     bool is_ejected;
     bool is_destination;
@@ -68,7 +68,7 @@ static struct candidates list_candidates(struct coordinator *c,
             .member = member,
             .position = position,
             .lacking = group_requirements_lacking(group, member, move->topic),
-            .ready = standbys_ready_of(runtime, member),
+            .copies = standbys_copies_of(runtime, member),
             .room = room,
             .capacity = job_capacity(member),
             .is_ejected = is_ejected[position],
@@ -94,12 +94,12 @@ static struct rating rate(const struct moving_shard *shard, const struct candida
     while (at < FAILURES_FORMER_OWNERS && failure->former_owners[at] != candidate->member->id) {
         at++;
     }
-    const struct range *copy = ranges_find(candidate->ready.ranges, candidate->ready.count,
-                                           failure->report.topic, failure->report.partition);
+    bool has_copy = standby_copies_has_ready(candidate->copies, failure->report.topic,
+                                             failure->report.partition);
     return (struct rating){
         .recency = FAILURES_FORMER_OWNERS - at,
         .is_ejected = candidate->is_ejected,
-        .is_cold = copy == nullptr,
+        .is_cold = !has_copy,
         .level = (candidate->weight + shard->weight) / candidate->capacity,
     };
 }

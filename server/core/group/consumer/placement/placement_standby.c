@@ -1,17 +1,18 @@
 /* Chooses the standbys of each shard (standbys.h), once its owner is planned. In this order, a
  * standby should be:
  *
- * 1. in another rack than the owner;
- * 2. the member that would get the least, for its capacity, if the owner were lost;
- * 3. the member with the fewest standbys for its capacity.
+ * 1. below its *bound*, which is twice its share of the copies, unless the group has max_shards;
+ * 2. in another rack than the owner;
+ * 3. the member that would get the least, for its capacity, if the owner were lost;
+ * 4. the member with the fewest standbys for its capacity.
  *
- * A move costs a reload. So an owner's standbys stay, unless one is in the wrong rack or a member
- * has far more than the mean. They are then evened out, so that the next change moves none. Shards
- * count by their weights if the assignor uses those.
+ * A move costs a reload. So an owner's standbys stay, unless one is above its bound or in the wrong
+ * rack, or a member has far more than the mean. They are then evened out, so that the next change
+ * moves none. Shards count by their weights if the assignor uses those, except towards the bound.
  *
- * A copy that a member has before this step is afterwards in one of three states. It is *kept* if
- * it fills one of its shard's slots. It is *outgoing* if it has lost its slot, as on an ejected
- * member, but stays until the slots have ready copies. Otherwise it is dropped. */
+ * Each shard has a *slot* for each standby that it wants. A copy that fills one is KEPT
+ * (standby_copies.h). One that loses its slot, because it moves or its member is ejected, is
+ * OUTGOING until the slots have ready copies, for at most their members' prepare timeout. */
 #include "rpc/base/minmax.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
 #include "server/core/group/consumer/subscription/assignable_shards.h"
@@ -19,6 +20,10 @@
 /* Relative to the mean. Racks of different sizes alone make the totals uneven. */
 constexpr double FAR_ABOVE_FOR_OWNER = 1.25;
 constexpr double FAR_ABOVE_IN_TOTAL = 1.75;
+/* Relative to the best other member, if all exceed their bounds. */
+constexpr double FAR_ABOVE_BEYOND_BOUND = 1.25;
+/* A member's bound, in its shares for each standby. */
+constexpr int64_t BOUND_SHARES = 2;
 /* In a larger group, each choice is among so many members, which take turns. */
 constexpr int32_t CANDIDATES_MAX = 64;
 
@@ -29,17 +34,27 @@ struct pool {
     int32_t next;
     bool has_full;    /* the last search has met a member without room */
     bool is_one_rack; /* all that are left are in the same rack */
+    bool spans_racks; /* they are not, if those without room are included */
+};
+
+struct outgoing {
+    int32_t member;
+    int64_t due_ms;
 };
 
 struct chooser {
     const struct placement_run *run;
-    int32_t wanted;     /* standbys for each shard */
-    int32_t *slots;     /* [wanted] members for each shard, or NO_MEMBER */
-    int32_t *outgoing;  /* per shard: how many such copies it has */
-    struct pool *pools; /* per kind */
+    int32_t wanted;            /* standbys for each shard */
+    int32_t *slots;            /* [wanted] members for each shard, or NO_MEMBER */
+    struct outgoing *outgoing; /* up to [wanted] for each shard */
+    int32_t *outgoing_count;   /* per shard */
+    struct pool *pools;        /* per kind */
+    int32_t copies_max;        /* of any member, even if a shard then has no standby */
 
     /* Per member. */
-    int32_t *room;     /* for how many more shards it may be the standby */
+    int32_t *bound;
+    int32_t *kept;     /* how many slots it fills */
+    int32_t *leaving;  /* how many outgoing copies it has */
     int64_t *total;    /* the weight of the shards for which it is */
     int64_t *of_owner; /* the part of that which belongs to the owner whose turn it is */
 
@@ -49,6 +64,16 @@ struct chooser {
 static int32_t *slots_of(const struct chooser *chooser, const struct placed_shard *shard)
 {
     return &chooser->slots[(shard - chooser->run->shards) * chooser->wanted];
+}
+
+static int32_t copies_of(const struct chooser *chooser, int32_t member)
+{
+    return chooser->kept[member] + chooser->leaving[member];
+}
+
+static bool has_room(const struct chooser *chooser, int32_t member)
+{
+    return copies_of(chooser, member) < chooser->copies_max;
 }
 
 static bool shares_rack(const struct placement_run *run,
@@ -87,95 +112,108 @@ static bool may_stay(const struct chooser *chooser,
                      int32_t member)
 {
     const struct placement_run *run = chooser->run;
-    if (shard->planned == member || chooser->room[member] == 0) {
+    if (shard->planned == member || !has_room(chooser, member)) {
         return false;
     }
     return may_have_standby(run->job, shard) && placement_may_own(run, member, shard);
 }
 
-typedef void copy_fn(const struct chooser *chooser,
-                     const struct placed_shard *shard,
-                     int32_t member);
-
-/* Visits those of the member's [copies] that may stay, in the order of the shards. */
-static void each_copy(const struct chooser *chooser,
-                      int32_t member,
-                      struct range_set copies,
-                      copy_fn *visit)
-{
-    const struct placement_run *run = chooser->run;
-    for (int32_t i = 0; i < copies.count; i++) {
-        struct range range = copies.ranges[i];
-        int32_t topic = placement_topic_index(run->job, range.topic);
-        for (int32_t p = range.first; p < range.first + range.count; p++) {
-            const struct placed_shard *shard = placement_shard(run, topic, p);
-            if (shard != nullptr && may_stay(chooser, shard, member)) {
-                visit(chooser, shard, member);
-            }
-        }
-    }
-}
-
-static void keep(const struct chooser *chooser, const struct placed_shard *shard, int32_t member)
+/* Returns false if the shard has no empty slot. */
+static bool keep(const struct chooser *chooser, const struct placed_shard *shard, int32_t member)
 {
     int32_t *slots = slots_of(chooser, shard);
     for (int32_t i = 0; i < chooser->wanted; i++) {
         if (slots[i] == NO_MEMBER) {
             slots[i] = member;
-            chooser->room[member]--;
+            chooser->kept[member]++;
             chooser->total[member] += placement_weight_of(chooser->run, shard);
-            return;
+            return true;
         }
     }
-}
-
-/* A shard has more copies than slots if an ejection has ended early, so the ready ones come first.
- */
-static void keep_all(const struct chooser *chooser)
-{
-    const struct placement_run *run = chooser->run;
-    const struct plan_standbys *has = run->job->plan->standbys;
-    for (int32_t i = 0; i < run->members_count; i++) {
-        if (can_stand_by(run, i) && !run->members[i].is_ejected) {
-            each_copy(chooser, i, range_set_and(run->scratch, &has[i].before, &has[i].ready), keep);
-        }
-    }
-    for (int32_t i = 0; i < run->members_count; i++) {
-        if (can_stand_by(run, i) && !run->members[i].is_ejected) {
-            each_copy(chooser, i, range_set_minus(run->scratch, &has[i].before, &has[i].ready),
-                      keep);
-        }
-    }
+    return false;
 }
 
 /* Each outgoing copy stands in for a slot that is empty. One that is ready also stands in for a
- * slot whose copy is not. Call it when the slots are final. */
+ * slot whose copy is not, until it is due. */
 static void keep_outgoing(const struct chooser *chooser,
                           const struct placed_shard *shard,
-                          int32_t member)
+                          int32_t member,
+                          const struct standby_copy *copy)
 {
     const struct placement_run *run = chooser->run;
-    struct plan_standbys *standbys = run->job->plan->standbys;
-    bool is_ready = placement_set_has(run, &standbys[member].ready, shard);
     const int32_t *slots = slots_of(chooser, shard);
-    int32_t lacking = 0;
+    int32_t empty = 0;
+    int32_t loading = 0;
+    int32_t prepare_ms = 0;
     for (int32_t i = 0; i < chooser->wanted; i++) {
         if (slots[i] == NO_MEMBER) {
-            lacking++;
-            continue;
-        }
-        bool is_loading = !placement_set_has(run, &standbys[slots[i]].ready, shard);
-        if (is_ready && is_loading) {
-            lacking++;
+            empty++;
+        } else if (!placement_has_ready_copy(run, slots[i], shard)) {
+            loading++;
+            prepare_ms = max(prepare_ms, run->members[slots[i]].prepare_ms);
         }
     }
 
-    int32_t *outgoing = &chooser->outgoing[shard - run->shards];
-    if (*outgoing < lacking) {
-        (*outgoing)++;
-        chooser->room[member]--;
-        placement_set_push(run, &standbys[member].after, shard);
-        run->job->plan->has_outgoing_copies = true;
+    ptrdiff_t at = shard - run->shards;
+    int32_t *count = &chooser->outgoing_count[at];
+    int64_t due_ms = PLAN_NEVER;
+    if (*count >= empty) {
+        int64_t now_ms = run->job->placement->now_ms;
+        bool has_deadline = copy->state == COPY_OUTGOING && copy->due_ms != PLAN_NEVER;
+        due_ms = has_deadline ? copy->due_ms : now_ms + prepare_ms;
+        if (!copy->is_ready || *count >= empty + loading || due_ms <= now_ms) {
+            return;
+        }
+    }
+    chooser->outgoing[at * chooser->wanted + *count] = (struct outgoing){member, due_ms};
+    (*count)++;
+    chooser->leaving[member]++;
+}
+
+/* The order in which the copies from before get their shard's slots. After a failover, a shard
+ * whose standby was moving has more copies than slots, and none is known to be outgoing. */
+enum claim { CLAIM_READY, CLAIM_LOADING, CLAIM_OUTGOING, CLAIM_EJECTED };
+
+static enum claim claim_of(const struct plan_member *member, const struct standby_copy *copy)
+{
+    if (member->is_ejected) {
+        return CLAIM_EJECTED;
+    }
+    if (copy->state == COPY_OUTGOING) {
+        return CLAIM_OUTGOING;
+    }
+    return copy->is_ready ? CLAIM_READY : CLAIM_LOADING;
+}
+
+static void keep_copy(const struct chooser *chooser,
+                      int32_t member,
+                      const struct standby_copy *copy,
+                      enum claim claim)
+{
+    const struct placed_shard *shard = placement_shard_of_copy(chooser->run, copy);
+    if (shard == nullptr || !may_stay(chooser, shard, member)) {
+        return;
+    }
+    bool has_slot = false;
+    if (claim != CLAIM_EJECTED) {
+        has_slot = keep(chooser, shard, member);
+    }
+    if (!has_slot && claim >= CLAIM_OUTGOING) {
+        keep_outgoing(chooser, shard, member, copy);
+    }
+}
+
+static void keep_all(const struct chooser *chooser, enum claim claim)
+{
+    const struct placement_run *run = chooser->run;
+    for (int32_t i = 0; i < run->members_count; i++) {
+        struct standby_copies before = run->job->plan->standbys[i].before;
+        for (int32_t k = 0; k < before.count && can_stand_by(run, i); k++) {
+            const struct standby_copy *copy = &before.at[k];
+            if (standby_copy_stands_by(copy) && claim_of(&run->members[i], copy) == claim) {
+                keep_copy(chooser, i, copy, claim);
+            }
+        }
     }
 }
 
@@ -183,24 +221,35 @@ static void keep_outgoing(const struct chooser *chooser,
 
 /* What a member's standbys weigh for its capacity. Lower is better, field by field. */
 struct rating {
+    bool exceeds_bound;
     bool shares_rack;
     double of_owner, total;
 };
 
-/* The rating after the member has got [more] weight. */
+/* The rating after the member has got the shard ([more] is 1), as it is (0), or without it (-1). */
 static struct rating rate(const struct chooser *chooser,
                           const struct placed_shard *shard,
                           int32_t member,
-                          int64_t more)
+                          int32_t more)
 {
+    /* Outgoing copies keep new ones out. They displace no others, since they go by themselves. */
+    int32_t copies = more > 0 ? copies_of(chooser, member) : chooser->kept[member];
+    int64_t weight = more * placement_weight_of(chooser->run, shard);
     double capacity = chooser->run->members[member].capacity;
-    return (struct rating){shares_rack(chooser->run, member, shard),
-                           (double)(chooser->of_owner[member] + more) / capacity,
-                           (double)(chooser->total[member] + more) / capacity};
+    return (struct rating){copies + more > chooser->bound[member],
+                           shares_rack(chooser->run, member, shard),
+                           (double)(chooser->of_owner[member] + weight) / capacity,
+                           (double)(chooser->total[member] + weight) / capacity};
 }
 
 static bool is_better(struct rating a, struct rating b)
 {
+    if (a.exceeds_bound != b.exceeds_bound) {
+        return b.exceeds_bound;
+    }
+    if (a.exceeds_bound) {
+        return a.total < b.total; /* memory is short, so nothing else counts */
+    }
     if (a.shares_rack != b.shares_rack) {
         return b.shares_rack;
     }
@@ -215,13 +264,19 @@ static struct pool *pool_of(const struct chooser *chooser, int32_t kind)
         return pool;
     }
     pool->members = placement_ints(run, run->members_count, NO_MEMBER);
+    const struct span *rack = nullptr;
     for (int32_t i = 0; i < run->members_count; i++) {
         /* These would take over no shard. */
         bool is_unfit = plan_is_draining(&run->members[i]) || run->members[i].is_ejected;
-        if (can_stand_by(run, i) && !is_unfit && chooser->room[i] > 0 &&
-            placement_may_own_kind(run, i, kind)) {
+        if (!can_stand_by(run, i) || is_unfit || !placement_may_own_kind(run, i, kind)) {
+            continue;
+        }
+        if (has_room(chooser, i)) {
             pool->members[pool->count++] = i;
         }
+        const struct span *own_rack = &run->job->placement->labels[i].rack;
+        pool->spans_racks |= rack != nullptr && !span_equal(*rack, *own_rack);
+        rack = own_rack;
     }
     return pool;
 }
@@ -231,7 +286,7 @@ static void remove_full(const struct chooser *chooser, struct pool *pool)
 {
     int32_t kept = 0;
     for (int32_t i = 0; i < pool->count; i++) {
-        if (chooser->room[pool->members[i]] > 0) {
+        if (has_room(chooser, pool->members[i])) {
             pool->members[kept++] = pool->members[i];
         }
     }
@@ -269,7 +324,7 @@ static void compare(const struct chooser *chooser,
     if (member == shard->planned) {
         return;
     }
-    struct rating rating = rate(chooser, shard, member, placement_weight_of(chooser->run, shard));
+    struct rating rating = rate(chooser, shard, member, 1);
     struct sums *sums = &choice->sums[rating.shares_rack];
     sums->capacity += chooser->run->members[member].capacity;
     sums->of_owner += chooser->of_owner[member];
@@ -292,12 +347,13 @@ static struct choice choose(const struct chooser *chooser, const struct placed_s
     struct choice choice = {.best = NO_MEMBER};
     for (int32_t seen = 0; seen < pool->count; seen++) {
         bool has_other_rack = choice.sums[0].capacity > 0;
-        if (seen >= CANDIDATES_MAX && (has_other_rack || pool->is_one_rack)) {
+        bool is_enough = seen >= CANDIDATES_MAX && !choice.rating.exceeds_bound;
+        if (is_enough && (has_other_rack || pool->is_one_rack)) {
             return choice;
         }
         pool->next = (pool->next + 1) % pool->count;
         int32_t member = pool->members[pool->next];
-        if (chooser->room[member] > 0) {
+        if (has_room(chooser, member)) {
             compare(chooser, shard, member, &choice);
         } else {
             pool->has_full = true;
@@ -327,7 +383,7 @@ static void count(struct chooser *chooser,
                   int32_t sign)
 {
     int64_t weight = sign * placement_weight_of(chooser->run, shard);
-    chooser->room[member] -= sign;
+    chooser->kept[member] += sign;
     chooser->total[member] += weight;
     chooser->of_owner[member] += weight;
 }
@@ -343,10 +399,32 @@ static void fill(struct chooser *chooser, const struct placed_shard *shard, int3
     }
 }
 
+static void move(struct chooser *chooser,
+                 const struct placed_shard *shard,
+                 int32_t *slot,
+                 int32_t to)
+{
+    const struct placement_run *run = chooser->run;
+    int32_t from = *slot;
+    count(chooser, shard, from, -1);
+    *slot = to;
+    count(chooser, shard, to, 1);
+
+    const struct standby_copy *copy = standby_copies_find(
+        run->job->plan->standbys[from].before, run->job->topics[shard->topic], shard->partition);
+    if (copy != nullptr && copy->is_ready) {
+        keep_outgoing(chooser, shard, from, copy);
+    }
+}
+
 static void improve(struct chooser *chooser, const struct placed_shard *shard, int32_t *slot)
 {
     /* The shard may need its copy before the move is complete, as when a rack fails bit by bit. */
     if (*slot == NO_MEMBER || shard->planned != shard->target) {
+        return;
+    }
+    /* One of its standbys moves at a time. A trial follows the end of that move. */
+    if (chooser->outgoing_count[shard - chooser->run->shards] > 0) {
         return;
     }
     struct choice choice = choose(chooser, shard);
@@ -355,16 +433,21 @@ static void improve(struct chooser *chooser, const struct placed_shard *shard, i
         return;
     }
 
+    if (here.exceeds_bound) {
+        bool is_much_fuller = here.total > FAR_ABOVE_BEYOND_BOUND * choice.rating.total;
+        if (!choice.rating.exceeds_bound || is_much_fuller) {
+            move(chooser, shard, slot, choice.best);
+        }
+        return;
+    }
+
     bool is_wrong_rack = here.shares_rack != choice.rating.shares_rack;
     /* Without this shard, since one more or less is no reason. */
-    struct rating without = rate(chooser, shard, *slot, -placement_weight_of(chooser->run, shard));
-    if (!is_wrong_rack && is_far_above(without, &choice)) {
+    if (!is_wrong_rack && is_far_above(rate(chooser, shard, *slot, -1), &choice)) {
         chooser->is_uneven = true;
     }
     if (is_wrong_rack || chooser->is_uneven) {
-        count(chooser, shard, *slot, -1);
-        *slot = choice.best;
-        count(chooser, shard, *slot, 1);
+        move(chooser, shard, slot, choice.best);
     }
 }
 
@@ -399,65 +482,126 @@ static void each_slot(struct chooser *chooser,
     }
 }
 
-static void add_and_move(struct chooser *chooser)
+/* Visits all slots, owner by owner. */
+static void take_turns(struct chooser *chooser,
+                       const struct assignor_assignment *owned,
+                       slot_fn *visit)
 {
-    const struct assignor_assignment *owned = placement_collect_planned(chooser->run);
     for (int32_t i = 0; i < chooser->run->members_count; i++) {
         chooser->is_uneven = false;
         each_slot(chooser, &owned[i], begin_turn);
-        /* New standbys come first, since they may restore the spread without a move. */
-        each_slot(chooser, &owned[i], fill);
-        /* This takes the longest, so no takeover waits for it. A trial follows each target. */
-        if (chooser->run->job->is_for_standbys) {
-            each_slot(chooser, &owned[i], improve);
-        }
+        each_slot(chooser, &owned[i], visit);
         each_slot(chooser, &owned[i], end_turn);
     }
 }
 
 /* ---- The step ---- */
 
+/* A member's share is what its capacity is due. If requirements, weights or pins give it more
+ * shards than that, it is their number. */
+static int32_t *find_bounds(const struct placement_run *run)
+{
+    const struct placement_input *input = run->job->placement;
+    int32_t *bounds = placement_ints(run, run->members_count, INT32_MAX);
+    if (input->max_shards != INT32_MAX) {
+        return bounds;
+    }
+    int64_t shards = 0;
+    int64_t capacity = 0;
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        shards += may_have_standby(run->job, &run->shards[i]);
+    }
+    for (int32_t i = 0; i < run->members_count; i++) {
+        capacity += run->members[i].role == PLAN_ACTIVE ? run->members[i].capacity : 0;
+    }
+
+    int64_t shares = BOUND_SHARES * input->standbys;
+    for (int32_t i = 0; i < run->members_count && capacity > 0; i++) {
+        int64_t due = shards * run->members[i].capacity; /* times [capacity] */
+        int64_t owned = range_set_partitions(&run->members[i].shards);
+        bool has_more = owned > (due + capacity - 1) / capacity;
+        int64_t bound = has_more ? shares * owned : (shares * due + capacity - 1) / capacity;
+        bounds[i] = (int32_t)min(bound, INT32_MAX);
+    }
+    return bounds;
+}
+
 static struct chooser chooser_new(const struct placement_run *run)
 {
     const struct placement_input *input = run->job->placement;
+    int32_t slots_count = run->shards_count * input->standbys;
     size_t weights_size = (size_t)run->members_count * sizeof(int64_t);
     return (struct chooser){
         .run = run,
         .wanted = input->standbys,
-        .slots = placement_ints(run, run->shards_count * input->standbys, NO_MEMBER),
-        .outgoing = placement_ints(run, run->shards_count, 0),
+        .slots = placement_ints(run, slots_count, NO_MEMBER),
+        .outgoing = arena_alloc_raw(run->scratch, (size_t)slots_count * sizeof(struct outgoing)),
+        .outgoing_count = placement_ints(run, run->shards_count, 0),
         .pools = arena_alloc(run->scratch, (size_t)run->kinds_count * sizeof(struct pool)),
-        .room =
-            placement_ints(run, run->members_count, min(input->max_shards, LIMIT_STANDBY_SHARDS)),
+        .copies_max = min(input->max_shards, LIMIT_STANDBY_SHARDS),
+        .bound = find_bounds(run),
+        .kept = placement_ints(run, run->members_count, 0),
+        .leaving = placement_ints(run, run->members_count, 0),
         .total = arena_alloc(run->scratch, weights_size),
         .of_owner = arena_alloc(run->scratch, weights_size),
     };
 }
 
+static void write_copies(const struct chooser *chooser, int32_t at)
+{
+    const struct placement_run *run = chooser->run;
+    const struct placed_shard *shard = &run->shards[at];
+    struct placement_plan *plan = run->job->plan;
+    uint64_t topic = run->job->topics[shard->topic];
+    for (int32_t i = 0; i < chooser->wanted; i++) {
+        int32_t member = slots_of(chooser, shard)[i];
+        if (member == NO_MEMBER) {
+            continue;
+        }
+        bool is_beside_owner = shard->planned != NO_MEMBER && shares_rack(run, member, shard) &&
+                               pool_of(chooser, shard->kind)->spans_racks;
+        struct standby_copies *after = &plan->standbys[member].after;
+        after->at[after->count++] = (struct standby_copy){topic, shard->partition, COPY_KEPT,
+                                                          .is_beside_owner = is_beside_owner};
+    }
+    for (int32_t i = 0; i < chooser->outgoing_count[at]; i++) {
+        struct outgoing outgoing = chooser->outgoing[at * chooser->wanted + i];
+        struct standby_copies *after = &plan->standbys[outgoing.member].after;
+        after->at[after->count++] = (struct standby_copy){topic, shard->partition, COPY_OUTGOING,
+                                                          .due_ms = outgoing.due_ms};
+        plan->outgoing_due_ms = min(plan->outgoing_due_ms, outgoing.due_ms);
+    }
+}
+
 void placement_choose_standbys(const struct placement_run *run)
 {
-    struct plan_standbys *standbys = run->job->plan->standbys;
-    if (standbys == nullptr) {
+    struct placement_plan *plan = run->job->plan;
+    if (plan->standbys == nullptr) {
         return;
     }
     struct chooser chooser = chooser_new(run);
-    keep_all(&chooser);
+    const struct assignor_assignment *owned = placement_collect_planned(run);
+    keep_all(&chooser, CLAIM_READY);
+    keep_all(&chooser, CLAIM_LOADING);
+    keep_all(&chooser, CLAIM_OUTGOING);
+
     /* A shard that seems to lack a standby may have one that this leader has not heard of. */
-    if (!run->job->placement->awaits_copies) {
-        add_and_move(&chooser);
+    bool knows_all = !run->job->placement->awaits_copies;
+    /* New standbys come before moves, which would take their room and may then be needless. */
+    if (knows_all) {
+        take_turns(&chooser, owned, fill);
     }
-    for (int32_t i = 0; i < run->members_count; i++) {
-        if (can_stand_by(run, i) && run->members[i].is_ejected) {
-            each_copy(&chooser, i, standbys[i].before, keep_outgoing);
-        }
+    keep_all(&chooser, CLAIM_EJECTED); /* only now is it known which slots stay empty */
+    /* This takes the longest, so no takeover waits for it. A trial follows each target. */
+    if (knows_all && run->job->is_for_standbys) {
+        take_turns(&chooser, owned, improve);
     }
 
+    for (int32_t i = 0; i < run->members_count; i++) {
+        size_t size = (size_t)copies_of(&chooser, i) * sizeof(struct standby_copy);
+        plan->standbys[i].after.at = arena_alloc_raw(&plan->arena, size);
+    }
     for (int32_t i = 0; i < run->shards_count; i++) {
-        const int32_t *slots = slots_of(&chooser, &run->shards[i]);
-        for (int32_t k = 0; k < chooser.wanted; k++) {
-            if (slots[k] != NO_MEMBER) {
-                placement_set_push(run, &standbys[slots[k]].after, &run->shards[i]);
-            }
-        }
+        write_copies(&chooser, i);
     }
 }

@@ -259,6 +259,22 @@ static inline int64_t placement_weight_of(const struct placement_run *run,
     return run->job->input.topics[shard->topic].weights[shard->partition];
 }
 
+/* NULL: the job has no such shard. */
+static inline struct placed_shard *placement_shard_of_copy(const struct placement_run *run,
+                                                           const struct standby_copy *copy)
+{
+    return placement_shard(run, placement_topic_index(run->job, copy->topic), copy->partition);
+}
+
+/* Only in a group with standbys. */
+static inline bool placement_has_ready_copy(const struct placement_run *run,
+                                            int32_t member,
+                                            const struct placed_shard *shard)
+{
+    return standby_copies_has_ready(run->job->plan->standbys[member].before,
+                                    run->job->topics[shard->topic], shard->partition);
+}
+
 /* Whether the shard's owner is for placement to choose. After step 5. */
 static inline bool placement_is_assignable(const struct placed_shard *shard)
 {

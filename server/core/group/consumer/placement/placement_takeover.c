@@ -34,18 +34,14 @@ static void offer(const struct placement_run *run,
 
 static void offer_copies(const struct placement_run *run, int32_t member, int32_t *taken)
 {
-    const struct range_set *ready = &run->job->plan->standbys[member].ready;
-    for (int32_t i = 0; i < ready->count; i++) {
-        struct range range = ready->ranges[i];
-        int32_t topic = placement_topic_index(run->job, range.topic);
-        for (int32_t p = range.first; p < range.first + range.count; p++) {
-            struct placed_shard *shard = placement_shard(run, topic, p);
-            if (shard == nullptr || !needs_takeover(run, shard)) {
-                continue;
-            }
-            if (placement_may_own(run, member, shard)) {
-                offer(run, shard, member, taken);
-            }
+    struct standby_copies copies = run->job->plan->standbys[member].before;
+    for (int32_t i = 0; i < copies.count; i++) {
+        struct placed_shard *shard = placement_shard_of_copy(run, &copies.at[i]);
+        if (shard == nullptr || !copies.at[i].is_ready || !needs_takeover(run, shard)) {
+            continue;
+        }
+        if (placement_may_own(run, member, shard)) {
+            offer(run, shard, member, taken);
         }
     }
 }

@@ -55,8 +55,7 @@ static int32_t interim_owner(const struct placement_run *run,
         return shard->target;
     }
 
-    const struct plan_standbys *standbys = run->job->plan->standbys;
-    if (standbys == NULL || placement_set_has(run, &standbys[shard->planned].ready, shard)) {
+    if (run->job->plan->standbys == NULL || placement_has_ready_copy(run, shard->planned, shard)) {
         return NO_MEMBER;
     }
     /* A pin names its member, and a suspect may have been kept away from the standby. */

@@ -14,6 +14,7 @@ struct placement_plan *plan_new(int32_t members_count)
     arena_init(&plan->arena, SIZE_MAX);
     plan->references = 1;
     plan->warmup_due_ms = PLAN_NEVER;
+    plan->outgoing_due_ms = PLAN_NEVER;
     plan->members = arena_alloc(&plan->arena, (size_t)members_count * sizeof *plan->members);
     plan->members_count = members_count;
     return plan;

@@ -3,6 +3,7 @@
 #ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_PLAN_H
 #define SERVER_CORE_GROUP_CONSUMER_PLACEMENT_PLAN_H
 
+#include "server/core/group/runtime/standby_copies.h"
 #include "server/core/state/ranges/range_set.h"
 
 struct member;
@@ -43,11 +44,11 @@ struct plan_member {
     int64_t *incoming_due_ms;  /* for each of these shards: when it moves at the latest */
 };
 
-/* The shards for which a member is the standby (standbys.h). */
+/* A member's copies (standbys.h). */
 struct plan_standbys {
-    bool is_known; /* it has said which copies it has; if not, it gets none */
-    struct range_set before, after;
-    struct range_set ready; /* the shards of which it has a copy */
+    bool is_known;                /* it has said which copies it has; if not, it gets none */
+    struct standby_copies before; /* as in its session */
+    struct standby_copies after;  /* each is KEPT or OUTGOING; its session knows which are ready */
 };
 
 struct placement_plan {
@@ -55,8 +56,8 @@ struct placement_plan {
     struct plan_member *members; /* in the order of the group */
     int32_t members_count;
     int64_t warmup_due_ms;          /* the earliest incoming_due_ms, or PLAN_NEVER */
+    int64_t outgoing_due_ms;        /* the earliest due_ms of the copies, or PLAN_NEVER */
     bool has_redirected_suspects;   /* it may be unbalanced until their strikes expire */
-    bool has_outgoing_copies;       /* they go when other standbys are ready */
     int32_t shards_without_kind;    /* they exceed LIMIT_REQUIREMENT_SETS */
     struct plan_standbys *standbys; /* per member; NULL: the group has no standbys */
     struct arena arena;

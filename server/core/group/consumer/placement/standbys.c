@@ -1,5 +1,7 @@
 #include "server/core/group/consumer/placement/standbys.h"
 
+#include <string.h>
+
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "server/core/group/consumer/consumer_runtime.h"
@@ -30,14 +32,6 @@ static struct standby_session *standby_of(const struct member_session *session)
 
 /* ---- A worker's list ---- */
 
-/* Replaces a set on the heap. */
-static void store(struct range_set *stored, struct range_set set)
-{
-    struct range *copy = memory_copy_array(set.ranges, set.count, sizeof *set.ranges);
-    free(stored->ranges);
-    *stored = (struct range_set){.ranges = copy, .count = set.count};
-}
-
 /* Each leader has an entry of its own before it sends a version, so its versions are above those of
  * earlier ones. That entry may be the barrier of the present heartbeat. */
 static void raise_version(const struct coordinator *c, struct standby_session *standby)
@@ -49,57 +43,127 @@ static void raise_version(const struct coordinator *c, struct standby_session *s
     standby->version = max(max(standby->version, STANDBYS_FIRST_VERSION) + 1, lowest);
 }
 
-/* Makes the worker's list follow standby->shards. Returns whether it has changed.
- *
- * A shard that the worker is about to own stays listed, or the worker would discard its copy first.
- * A shard that has left the list returns only when the worker has seen that. It would otherwise
- * keep a copy from before a seek. */
-static bool relist(struct coordinator *c, struct standby_session *standby, struct range_set coming)
-{
-    struct arena *arena = &c->effects.arena;
-    struct range_set listed = range_set_and(arena, &standby->listed, &coming);
-    if (range_set_partitions(&listed) > LIMIT_STANDBY_SHARDS) {
-        listed.count = 0; /* the worker takes no shards, and its list must not grow without bound */
-    }
-    listed = range_set_or(arena, &listed, &standby->shards);
-    listed = range_set_minus(arena, &listed, &standby->dropped);
-
-    struct range_set dropped = range_set_minus(arena, &standby->listed, &listed);
-    if (dropped.count == 0 && range_set_is_subset(&listed, &standby->listed)) {
-        return false;
-    }
-    store(&standby->dropped, range_set_or(arena, &standby->dropped, &dropped));
-    store(&standby->ready, range_set_and(arena, &standby->ready, &listed));
-    store(&standby->listed, listed);
-    raise_version(c, standby);
-    return true;
-}
-
 static struct range_set target_of(const struct member *member)
 {
     struct ranges target = consumer_target_of(member);
     return (struct range_set){(struct range *)(uintptr_t)target.at, target.count, target.count};
 }
 
-/* The shards that the member is to own, and does not hold yet. */
-static struct range_set coming_of(struct arena *arena,
-                                  const struct member *member,
-                                  struct range_set planned)
+/* Builds a worker's new copies, in the order of the shards. */
+struct merge {
+    const struct member *member;
+    struct range_set target, planned; /* what is left of them: see range_set_seek() */
+    struct standby_copies copies;
+    int32_t coming_count;
+    bool has_unlisted;
+    bool has_changed; /* the list has */
+};
+
+static bool seek_shard(struct range_set *set, const struct standby_copy *copy)
 {
-    struct range_set target = target_of(member);
-    struct range_set held = consumer_held(member, arena);
-    struct range_set all = range_set_or(arena, &target, &planned);
-    return range_set_minus(arena, &all, &held);
+    return range_set_seek(set, (struct range){copy->topic, copy->partition, 1});
 }
 
-/* A copy is used up when its shard starts. */
-static void store_ready(struct arena *arena,
-                        struct standby_session *standby,
-                        const struct member *member,
-                        struct range_set ready)
+/* [old] is NULL if the worker has had no such copy. */
+static void merge_add(struct merge *merge, struct standby_copy copy, const struct standby_copy *old)
 {
-    struct range_set target = target_of(member);
-    store(&standby->ready, range_set_minus(arena, &ready, &target));
+    bool is_listed = standby_copy_is_listed(&copy);
+    bool was_listed = old != nullptr && standby_copy_is_listed(old);
+    /* A copy is used up when its shard starts. */
+    copy.is_ready = is_listed && was_listed && old->is_ready && !seek_shard(&merge->target, &copy);
+    merge->copies.at[merge->copies.count++] = copy;
+    merge->has_unlisted |= !is_listed;
+    merge->has_changed |= is_listed != was_listed;
+}
+
+static void merge_wanted(struct merge *merge,
+                         struct standby_copy copy,
+                         const struct standby_copy *old)
+{
+    if (old != nullptr && !standby_copy_is_listed(old)) {
+        copy.state = COPY_RENEWED;
+    }
+    merge_add(merge, copy, old);
+}
+
+static void merge_unwanted(struct merge *merge, const struct standby_copy *old)
+{
+    struct standby_copy copy = {old->topic, old->partition, .state = COPY_DROPPED};
+    bool is_to_own = seek_shard(&merge->target, old) || seek_shard(&merge->planned, old);
+    bool is_coming =
+        is_to_own && consumer_held_range(merge->member, old->topic, old->partition) == nullptr;
+    /* If the worker takes no shards, its list must not grow without bound. */
+    if (is_coming && standby_copy_is_listed(old) && merge->coming_count < LIMIT_STANDBY_SHARDS) {
+        copy.state = COPY_COMING;
+        merge->coming_count++;
+    }
+    merge_add(merge, copy, old);
+}
+
+/* Gives the worker the [wanted] copies of a plan, in which it is to own the shards [planned].
+ * Returns whether its list has changed. */
+static bool relist(const struct coordinator *c,
+                   struct standby_session *standby,
+                   const struct member *member,
+                   struct standby_copies wanted,
+                   struct range_set planned)
+{
+    struct standby_copies old = standby->copies;
+    if (old.count + wanted.count == 0) {
+        return false;
+    }
+    struct merge merge = {member, target_of(member), planned, .copies = {}};
+    merge.copies.at = memory_alloc((size_t)(old.count + wanted.count) * sizeof *old.at);
+
+    int32_t at = 0;
+    for (int32_t i = 0; i < wanted.count; i++) {
+        struct standby_copy copy = wanted.at[i];
+        while (at < old.count &&
+               standby_copies_compare(&old.at[at], copy.topic, copy.partition) < 0) {
+            merge_unwanted(&merge, &old.at[at++]);
+        }
+        if (at < old.count &&
+            standby_copies_compare(&old.at[at], copy.topic, copy.partition) == 0) {
+            merge_wanted(&merge, copy, &old.at[at++]);
+        } else {
+            merge_wanted(&merge, copy, nullptr);
+        }
+    }
+    while (at < old.count) {
+        merge_unwanted(&merge, &old.at[at++]);
+    }
+
+    free(old.at);
+    standby->copies.at =
+        memory_resize(merge.copies.at, (size_t)merge.copies.count * sizeof *old.at);
+    standby->copies.count = merge.copies.count;
+    standby->has_unlisted = merge.has_unlisted;
+    if (merge.has_changed) {
+        raise_version(c, standby);
+    }
+    return merge.has_changed;
+}
+
+/* The worker has the present list, so it has discarded the copies that are not in it. */
+static void confirm(const struct coordinator *c, struct standby_session *standby)
+{
+    bool has_renewed = false;
+    int32_t count = 0;
+    for (int32_t i = 0; i < standby->copies.count; i++) {
+        struct standby_copy copy = standby->copies.at[i];
+        if (copy.state == COPY_RENEWED) {
+            copy.state = COPY_KEPT;
+            has_renewed = true;
+        }
+        if (copy.state != COPY_DROPPED) {
+            standby->copies.at[count++] = copy;
+        }
+    }
+    standby->copies.count = count;
+    standby->has_unlisted = false;
+    if (has_renewed) {
+        raise_version(c, standby);
+    }
 }
 
 /* ---- Jobs ---- */
@@ -160,13 +224,22 @@ static void settled(void *ctx, struct deadline *deadline)
     runtime_mark_dirty(ctx, cg->runtime);
 }
 
+static void outgoing_expired(void *ctx, struct deadline *deadline)
+{
+    struct consumer_runtime *cg =
+        container_of(deadline, struct consumer_runtime, standbys.outgoing_due);
+    standbys_request(ctx, cg->runtime);
+}
+
 void standbys_init(struct standbys *standbys)
 {
+    deadline_init(&standbys->outgoing_due, outgoing_expired);
     deadline_init(&standbys->settled, settled);
 }
 
 void standbys_close(struct coordinator *c, struct standbys *standbys)
 {
+    deadline_clear(&c->deadlines, &standbys->outgoing_due);
     deadline_clear(&c->deadlines, &standbys->settled);
 }
 
@@ -186,9 +259,14 @@ bool standbys_want_trial(const struct group_runtime *runtime)
     return runtime->consumer->standbys.is_trial_due && !is_target_due && standbys_wanted(group) > 0;
 }
 
-static struct range_set copy_set(struct arena *arena, const struct range_set *set)
+static struct standby_copies duplicate(struct arena *arena, struct standby_copies copies)
 {
-    return range_set_or(arena, set, &(struct range_set){0});
+    if (copies.count == 0) {
+        return (struct standby_copies){};
+    }
+    size_t size = (size_t)copies.count * sizeof *copies.at;
+    return (struct standby_copies){memcpy(arena_alloc_raw(arena, size), copies.at, size),
+                                   copies.count};
 }
 
 void standbys_prepare(const struct coordinator *c, struct group_runtime *runtime, struct job *job)
@@ -210,8 +288,7 @@ void standbys_prepare(const struct coordinator *c, struct group_runtime *runtime
         const struct standby_session *standby = standby_of(session_of(runtime, group->members[i]));
         if (standby != nullptr && standby->is_known) {
             plan->standbys[i].is_known = true;
-            plan->standbys[i].before = copy_set(&plan->arena, &standby->shards);
-            plan->standbys[i].ready = copy_set(&plan->arena, &standby->ready);
+            plan->standbys[i].before = duplicate(&plan->arena, standby->copies);
         }
     }
 }
@@ -222,7 +299,7 @@ static bool install(struct coordinator *c,
                     const struct member *member,
                     const struct placement_plan *plan)
 {
-    struct range_set shards = {0};
+    struct standby_copies wanted = {};
     struct range_set planned_shards = {0};
     if (plan != nullptr && plan->standbys != nullptr) {
         struct plan_member key = plan_identify(member);
@@ -230,14 +307,10 @@ static bool install(struct coordinator *c,
         if (planned == nullptr || !plan->standbys[planned - plan->members].is_known) {
             return false; /* it has reported its copies since, and a trial follows */
         }
-        shards = plan->standbys[planned - plan->members].after;
+        wanted = plan->standbys[planned - plan->members].after;
         planned_shards = planned->shards;
     }
-
-    struct arena *arena = &c->effects.arena;
-    store(&standby->shards, shards);
-    store_ready(arena, standby, member, standby->ready);
-    return relist(c, standby, coming_of(arena, member, planned_shards));
+    return relist(c, standby, member, wanted, planned_shards);
 }
 
 void standbys_install(struct coordinator *c,
@@ -245,7 +318,12 @@ void standbys_install(struct coordinator *c,
                       const struct placement_plan *plan)
 {
     const struct group *group = runtime->slot->committed;
-    runtime->consumer->standbys.has_outgoing_copies = plan != nullptr && plan->has_outgoing_copies;
+    struct deadline *outgoing_due = &runtime->consumer->standbys.outgoing_due;
+    deadline_clear(&c->deadlines, outgoing_due);
+    if (plan != nullptr && plan->outgoing_due_ms != PLAN_NEVER) {
+        deadline_set(&c->deadlines, outgoing_due, plan->outgoing_due_ms);
+    }
+
     if (!runtime->consumer->standbys.has_workers && standbys_wanted(group) == 0) {
         return;
     }
@@ -268,10 +346,11 @@ void standbys_install(struct coordinator *c,
 
 /* ---- Workers ---- */
 
-struct range_set standbys_ready_of(const struct group_runtime *runtime, const struct member *member)
+struct standby_copies standbys_copies_of(const struct group_runtime *runtime,
+                                         const struct member *member)
 {
     const struct standby_session *standby = standby_of(session_of(runtime, member));
-    return standby == nullptr ? (struct range_set){} : standby->ready;
+    return standby == nullptr ? (struct standby_copies){} : standby->copies;
 }
 
 bool standbys_invite(const struct group *group,
@@ -282,6 +361,39 @@ bool standbys_invite(const struct group *group,
     return could_be_standby && standbys_wanted(group) > 0;
 }
 
+/* Marks the listed copies of [shards]. Returns whether that has changed any. */
+static bool set_ready(const struct standby_session *standby, struct range_set shards, bool is_ready)
+{
+    bool has_changed = false;
+    for (int32_t i = 0; i < shards.count; i++) {
+        struct range range = shards.ranges[i];
+        for (int32_t p = range.first; p < ranges_end_of(range); p++) {
+            struct standby_copy *copy = standby_copies_find(standby->copies, range.topic, p);
+            if (copy != nullptr && standby_copy_is_listed(copy)) {
+                has_changed |= copy->is_ready != is_ready;
+                copy->is_ready = is_ready;
+            }
+        }
+    }
+    return has_changed;
+}
+
+/* Returns them on the heap. */
+static struct standby_copies kept_copies_of(struct range_set shards)
+{
+    struct standby_copies copies = {};
+    if (shards.count > 0) {
+        copies.at = memory_alloc((size_t)range_set_partitions(&shards) * sizeof *copies.at);
+    }
+    for (int32_t i = 0; i < shards.count; i++) {
+        struct range range = shards.ranges[i];
+        for (int32_t p = range.first; p < ranges_end_of(range); p++) {
+            copies.at[copies.count++] = (struct standby_copy){range.topic, p, .state = COPY_KEPT};
+        }
+    }
+    return copies;
+}
+
 /* Takes a worker's complete list, which an earlier leader has sent, for its standbys. */
 static void adopt(struct coordinator *c,
                   struct member_session *session,
@@ -289,10 +401,9 @@ static void adopt(struct coordinator *c,
 {
     struct standby_session *standby = standby_of(session);
     if (standbys_wanted(session->runtime->slot->committed) > 0) {
-        store(&standby->shards,
-              range_set_or(&c->effects.arena, &report->ready, &report->not_ready));
-        store(&standby->listed, standby->shards);
-        store(&standby->ready, report->ready);
+        standby->copies =
+            kept_copies_of(range_set_or(&c->effects.arena, &report->ready, &report->not_ready));
+        set_ready(standby, report->ready, true);
     }
     standby->is_known = true;
     raise_version(c, standby);
@@ -305,20 +416,21 @@ static void update(struct coordinator *c,
                    const struct standby_report *report)
 {
     struct standby_session *standby = standby_of(session);
-    struct arena *arena = &c->effects.arena;
     if (report->ready.count + report->not_ready.count > 0) {
-        struct range_set ready = range_set_and(arena, &report->ready, &standby->listed);
-        bool may_replace_copy = session->runtime->consumer->standbys.has_outgoing_copies &&
-                                !range_set_is_subset(&ready, &standby->ready);
-        if (may_replace_copy) {
+        struct range_set target = target_of(member);
+        struct range_set ready = range_set_minus(&c->effects.arena, &report->ready, &target);
+        bool has_new_copy = set_ready(standby, ready, true);
+        set_ready(standby, report->not_ready, false);
+
+        /* A job that runs has not seen this report, and may make a copy wait for it. */
+        const struct consumer_runtime *cg = session->runtime->consumer;
+        bool may_be_awaited = deadline_is_set(&cg->standbys.outgoing_due) || cg->target_job != 0;
+        if (has_new_copy && may_be_awaited) {
             standbys_request(c, session->runtime);
         }
-        ready = range_set_or(arena, &ready, &standby->ready);
-        store_ready(arena, standby, member, range_set_minus(arena, &ready, &report->not_ready));
     }
-    if (standby->dropped.count > 0) {
-        store(&standby->dropped, (struct range_set){0});
-        relist(c, standby, standby->listed);
+    if (standby->has_unlisted) {
+        confirm(c, standby);
     }
 }
 

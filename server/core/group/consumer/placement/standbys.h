@@ -18,10 +18,10 @@ constexpr int64_t STANDBYS_FIRST_VERSION = 1;
 
 /* Of a group. */
 struct standbys {
-    struct deadline settled; /* the announcements of a moment cost one trial together */
+    struct deadline settled;      /* the announcements of a moment cost one trial together */
+    struct deadline outgoing_due; /* set while some copy waits for its successor */
     bool is_trial_due;
-    bool has_outgoing_copies; /* as in the latest plan */
-    bool has_workers;         /* some session has had a struct standby_session */
+    bool has_workers; /* some session has had a struct standby_session */
 };
 
 void standbys_init(struct standbys *standbys);
@@ -48,9 +48,9 @@ void standbys_install(struct coordinator *c,
 
 /* ---- Workers ---- */
 
-/* The shards of which the worker has a copy. Valid until its next heartbeat, or the next plan. */
-struct range_set standbys_ready_of(const struct group_runtime *runtime,
-                                   const struct member *member);
+/* Valid until the worker's next heartbeat, or the next plan. */
+struct standby_copies standbys_copies_of(const struct group_runtime *runtime,
+                                         const struct member *member);
 /* Whether the worker could be a standby, and has not announced that. */
 bool standbys_invite(const struct group *group,
                      const struct member *member,
