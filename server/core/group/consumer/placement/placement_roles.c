@@ -5,8 +5,10 @@
  * rebalance delay has passed (docs/guides/deploys.md).
  *
  * Only members of one *shape* are paired: those with the same class and capacity. A deploy may also
- * change the shape. It must not wait for spares that never come, so a member that leaves takes any
- * newcomer with the same topics for its replacement, and the assignor divides the shards anew. */
+ * change the shape. So a draining member takes an active newcomer with the same topics for its
+ * replacement, and the assignor divides the shards anew. It takes no spare of another shape, since
+ * that may belong to another deploy, and its own may be about to join. A member that has left
+ * cannot wait, and takes any spare. */
 #include <stdlib.h>
 
 #include "rpc/base/ensure.h"
@@ -260,12 +262,11 @@ static int by_deadline(const void *left, const void *right)
     return (a > b) - (a < b); /* the order in the group, because qsort() is not stable */
 }
 
-/* Finds a replacement of another shape for a draining member: an unpaired newcomer, or else a
- * spare. Returns false if there is none. O(members). */
+/* Takes an unpaired newcomer of another shape for a draining member's replacement. Returns false if
+ * there is none. O(members). */
 static bool replace_by_unlike(const struct roles *roles, int32_t draining)
 {
     const struct placement_run *run = roles->run;
-    int32_t spare = NO_MEMBER;
     for (int32_t i = 0; i < run->members_count; i++) {
         struct plan_member *member = &run->members[i];
         bool is_unlike = roles->shape_of[i] != roles->shape_of[draining];
@@ -276,14 +277,8 @@ static bool replace_by_unlike(const struct roles *roles, int32_t draining)
             member->is_unpaired = false;
             return true;
         }
-        if (spare == NO_MEMBER && roles->oldest[roles->shape_of[i]] == i) {
-            spare = i;
-        }
     }
-    if (spare != NO_MEMBER) {
-        activate(roles, spare);
-    }
-    return spare != NO_MEMBER;
+    return false;
 }
 
 /* Pairs draining members with spares, the earliest deadline first. A member that gets no
@@ -311,7 +306,6 @@ static void replace_draining(const struct roles *roles)
         }
     }
 
-    /* Only now, so that no spare is taken from a member that is like it. */
     bool has_unlike = roles->shapes_count > run->job->input.subscription_count;
     for (size_t i = 0; i < count; i++) {
         bool is_replaced = false;

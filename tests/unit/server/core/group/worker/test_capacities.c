@@ -48,15 +48,29 @@ Test(capacities, each_spare_replaces_its_like)
     cr_assert_eq(service.counts.warm_starts, 100);
 }
 
-Test(capacities, without_a_like_spare_the_group_rebalances_at_once)
+Test(capacities, a_draining_member_waits_for_a_like_spare)
 {
     begin();
     start(1, nullptr);
-    drain(LARGE);
-    SERVICE_EXPECT("50 50");
+    service.workers[LARGE].is_draining = true;
+    SERVICE_EXPECT("80 20 0");
     start(4, nullptr);
+    drain(LARGE);
+    SERVICE_EXPECT("20 0 80");
     drain(SMALL);
     SERVICE_EXPECT("20 80");
+    cr_assert_eq(service.counts.warm_starts, 100);
+}
+
+Test(capacities, without_one_the_group_rebalances_after_the_delay)
+{
+    begin();
+    start(1, nullptr);
+    service.workers[LARGE].is_draining = true;
+    SERVICE_EXPECT("80 20 0");
+    fixture_wait(DELAY_MS);
+    drain(LARGE);
+    SERVICE_EXPECT("50 50");
 }
 
 Test(capacities, a_small_spare_does_not_inherit_from_a_large_crash)
