@@ -2,13 +2,14 @@
  * standby should be:
  *
  * 1. below its *bound*, which is twice its share of the copies, unless the group has max_shards;
- * 2. in another rack than the owner;
- * 3. the member that would get the least, for its capacity, if the owner were lost;
- * 4. the member with the fewest standbys for its capacity.
+ * 2. not the old owner of a shard that is moving, since that can load no copy until it has moved;
+ * 3. in another rack than the owner;
+ * 4. the member that would get the least, for its capacity, if the owner were lost;
+ * 5. the member with the fewest standbys for its capacity.
  *
- * A move costs a reload. So an owner's standbys stay, unless one is above its bound or in the wrong
- * rack, or a member has far more than the mean. They are then evened out, so that the next change
- * moves none. Shards count by their weights if the assignor uses those, except towards the bound.
+ * A move costs a reload. So a standby stays, unless its member is above its bound, is in the wrong
+ * rack, or has far more than the mean. Shards count by their weights if the assignor uses those,
+ * except towards the bound.
  *
  * Each shard has a *slot* for each standby that it wants. A copy that fills one is KEPT
  * (standby_copies.h). One that loses its slot, because it moves or its member is ejected, is
@@ -222,24 +223,29 @@ static void keep_all(const struct chooser *chooser, enum claim claim)
 /* What a member's standbys weigh for its capacity. Lower is better, field by field. */
 struct rating {
     bool exceeds_bound;
+    bool is_old_owner;
     bool shares_rack;
-    double of_owner, total;
+    /* Without the shard in question. If an owner has fewer shards than there are members, the
+     * largest ones would otherwise get all of them. */
+    double of_owner;
+    double total; /* with it */
 };
 
-/* The rating after the member has got the shard ([more] is 1), as it is (0), or without it (-1). */
+/* Rates the member as the shard's standby, which it [is_now] or would become. */
 static struct rating rate(const struct chooser *chooser,
                           const struct placed_shard *shard,
                           int32_t member,
-                          int32_t more)
+                          bool is_now)
 {
     /* Outgoing copies keep new ones out. They displace no others, since they go by themselves. */
-    int32_t copies = more > 0 ? copies_of(chooser, member) : chooser->kept[member];
-    int64_t weight = more * placement_weight_of(chooser->run, shard);
+    int32_t copies = is_now ? chooser->kept[member] : copies_of(chooser, member) + 1;
+    int64_t weight = placement_weight_of(chooser->run, shard);
+    int64_t counted = is_now ? weight : 0;
     double capacity = chooser->run->members[member].capacity;
-    return (struct rating){copies + more > chooser->bound[member],
+    return (struct rating){copies > chooser->bound[member], member == shard->target,
                            shares_rack(chooser->run, member, shard),
-                           (double)(chooser->of_owner[member] + weight) / capacity,
-                           (double)(chooser->total[member] + weight) / capacity};
+                           (double)(chooser->of_owner[member] - counted) / capacity,
+                           (double)(chooser->total[member] - counted + weight) / capacity};
 }
 
 static bool is_better(struct rating a, struct rating b)
@@ -249,6 +255,9 @@ static bool is_better(struct rating a, struct rating b)
     }
     if (a.exceeds_bound) {
         return a.total < b.total; /* memory is short, so nothing else counts */
+    }
+    if (a.is_old_owner != b.is_old_owner) {
+        return b.is_old_owner;
     }
     if (a.shares_rack != b.shares_rack) {
         return b.shares_rack;
@@ -324,7 +333,7 @@ static void compare(const struct chooser *chooser,
     if (member == shard->planned) {
         return;
     }
-    struct rating rating = rate(chooser, shard, member, 1);
+    struct rating rating = rate(chooser, shard, member, false);
     struct sums *sums = &choice->sums[rating.shares_rack];
     sums->capacity += chooser->run->members[member].capacity;
     sums->of_owner += chooser->of_owner[member];
@@ -363,15 +372,6 @@ static struct choice choose(const struct chooser *chooser, const struct placed_s
         pool->is_one_rack = true;
     }
     return choice;
-}
-
-/* Whether a rating is far above the mean of the members that were compared. */
-static bool is_far_above(struct rating rating, const struct choice *choice)
-{
-    struct sums sums = choice->sums[rating.shares_rack];
-    double capacity = (double)sums.capacity;
-    return rating.of_owner * capacity > FAR_ABOVE_FOR_OWNER * (double)sums.of_owner ||
-           rating.total * capacity > FAR_ABOVE_IN_TOTAL * (double)sums.total;
 }
 
 /* ---- The shards of one owner ---- */
@@ -428,7 +428,7 @@ static void improve(struct chooser *chooser, const struct placed_shard *shard, i
         return;
     }
     struct choice choice = choose(chooser, shard);
-    struct rating here = rate(chooser, shard, *slot, 0);
+    struct rating here = rate(chooser, shard, *slot, true);
     if (choice.best == NO_MEMBER || !is_better(choice.rating, here)) {
         return;
     }
@@ -441,12 +441,29 @@ static void improve(struct chooser *chooser, const struct placed_shard *shard, i
         return;
     }
 
-    bool is_wrong_rack = here.shares_rack != choice.rating.shares_rack;
-    /* Without this shard, since one more or less is no reason. */
-    if (!is_wrong_rack && is_far_above(rate(chooser, shard, *slot, -1), &choice)) {
-        chooser->is_uneven = true;
+    if (here.shares_rack != choice.rating.shares_rack) {
+        move(chooser, shard, slot, choice.best);
+        return;
     }
-    if (is_wrong_rack || chooser->is_uneven) {
+
+    /* Both leave out this shard, since one more or less is no reason. */
+    struct sums sums = choice.sums[here.shares_rack];
+    double capacity = (double)sums.capacity;
+    double others = (double)(chooser->total[*slot] - placement_weight_of(chooser->run, shard)) /
+                    chooser->run->members[*slot].capacity;
+    bool is_overfull = others * capacity > FAR_ABOVE_IN_TOTAL * (double)sums.total;
+    bool is_uneven = here.of_owner * capacity > FAR_ABOVE_FOR_OWNER * (double)sums.of_owner;
+    /* Equal shards are evened out to the mean, so that the next change moves none. With weights,
+     * each move would leave a reason for another. */
+    if (chooser->run->job->assignor != ASSIGNOR_WEIGHTED) {
+        chooser->is_uneven |= is_uneven;
+        is_uneven = chooser->is_uneven && here.of_owner * capacity > (double)sums.of_owner;
+    }
+
+    /* A move must lessen what is wrong. In a large group, some member is always a little better. */
+    bool evens_owner = is_uneven && choice.rating.of_owner < here.of_owner;
+    bool evens_total = is_overfull && choice.rating.total < here.total;
+    if (evens_owner || evens_total) {
         move(chooser, shard, slot, choice.best);
     }
 }

@@ -1,6 +1,7 @@
 /* What becomes of the copies when a group changes its shape (docs/guides/stateful.md). */
 #include <criterion/criterion.h>
 
+#include "server/core/containers/hash.h"
 #include "tests/unit/server/core/group/worker/service.h"
 
 TestSuite(standby_moves, .init = service_init, .fini = fixture_close);
@@ -209,4 +210,45 @@ Test(standby_moves, a_crash_is_warm_at_any_moment_after_a_rack_has_joined)
     }
     settle();
     cr_assert_eq(shards_with_copies(1), 3000);
+}
+
+Test(standby_moves, a_moving_shard_gets_a_standby_that_can_load_it)
+{
+    begin(300, 4, 1);
+    join("a", true);
+    service.workers[0].is_draining = true;
+    settle();
+    for (int32_t i = 0; i < service.shards_count; i++) {
+        cr_assert(service.owner[i] == 0 || service_standby_of(i) != NOBODY, "s%d has none", i);
+    }
+}
+
+/* ---- The number of moves ---- */
+
+Test(standby_moves, few_move_with_weights_and_capacities)
+{
+    static const char *const racks[] = {"a", "b", "c"};
+    constexpr int32_t SHARDS = 1200;
+    constexpr int WORKERS = 24;
+    for (int32_t i = 0; i < SHARDS; i++) {
+        fixture_create(i, 1, 1 + (int32_t)(hash_of_id((uint64_t)i) % 20));
+    }
+    service_require(0, SHARDS, nullptr);
+    fixture_set(GROUP_SETTING_STANDBYS, 1);
+    fixture_policy((struct group_policy_request){.kind = POLICY_PAUSE, .all = true});
+    for (int i = 0; i < WORKERS; i++) {
+        service_start((struct service_options){.rack = racks[i % 3], .capacity = 1 + i / 3 % 2});
+    }
+    service_settle();
+    fixture_policy(
+        (struct group_policy_request){.kind = POLICY_PAUSE, .all = true, .removes = true});
+    settle();
+
+    service.counts = (struct service_counts){};
+    for (int i = 0; i < 3; i++) {
+        join(racks[i], false);
+    }
+    /* The three are due a thirteenth of the copies. */
+    cr_assert_leq(service.counts.discards, SHARDS / 13 * 3 / 2, "%d", service.counts.discards);
+    cr_assert_eq(shards_with_copies(1), SHARDS);
 }
