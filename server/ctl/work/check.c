@@ -1,6 +1,7 @@
 #include "server/ctl/work/check.h"
 
 #include <stdio.h>
+#include <sys/wait.h>
 
 #include "rpc/base/minmax.h"
 #include "server/ctl/work/environment.h"
@@ -45,15 +46,24 @@ static void stop_work(struct worker *worker, int64_t now_ms)
 }
 
 /* Without this, shards would seem healthy for the whole start of a command that has not recovered.
- * After a crash of their member, the leader does not even know their error. */
+ * After a crash of their member, the leader does not even know their error. The new member gets
+ * shards that were served elsewhere, so those move on. A restart in place keeps its shards. */
 static void show_error(struct worker *worker)
 {
     for (struct work_task *task = worker->tasks; task != nullptr; task = task->next) {
-        if (task->kind == TASK_WORK && task->state == TASK_RUNNING) {
-            task->failures.count = max(task->failures.count, FAILURES_TO_SHOW);
-            failures_set_error(&task->failures, worker->check.failures.error);
-            task->has_failed_check = true;
+        /* A job of --single that has been away meanwhile starts afresh. */
+        bool is_affected = worker->options.has_all_shards || task->has_failed_check;
+        if (task->kind != TASK_WORK || task->state != TASK_RUNNING || !is_affected) {
+            continue;
         }
+        struct failures *failures = &task->failures;
+        if (worker->member.follows_crash) {
+            failures->count = max(failures->count + 1, FAILURES_TO_MOVE);
+        } else {
+            failures->count = max(failures->count, FAILURES_TO_SHOW);
+        }
+        failures_set_error(failures, worker->check.failures.error);
+        task->has_failed_check = true;
     }
 }
 
@@ -71,13 +81,14 @@ static void note_pass(struct worker *worker)
     failures_end_series(&check->failures);
 }
 
-static void note_failure(struct worker *worker, const char *how, int64_t now_ms)
+/* [is_broken]: the check itself could not run, so no slow start explains its failure. */
+static void note_failure(struct worker *worker, const char *how, bool is_broken, int64_t now_ms)
 {
     struct check *check = &worker->check;
     bool is_starting = check->state == CHECK_STARTING && now_ms < check->starting_until_ms;
     failures_add(&check->failures, how);
     struct log_sentence error;
-    log_event(is_starting ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
+    log_event(is_starting && !is_broken ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
               "check_failed group=%s count=%lld error=\"%s\"", worker->options.group,
               (long long)check->failures.count,
               log_sentence(&error, span_from_cstr(check->failures.error)));
@@ -113,13 +124,14 @@ static void on_end(void *ctx, struct shim_report report)
     if (report.status == 0) {
         note_pass(worker);
     } else if (now_ms >= check->kill_at_ms) {
-        note_failure(worker, "the check has timed out", now_ms);
+        note_failure(worker, "the check has timed out", false, now_ms);
     } else {
         char status[24];
         char how[FAILURES_HOW_BYTES];
         command_describe_status(report.status, status, sizeof status);
         snprintf(how, sizeof how, "the check has failed with %s", status);
-        note_failure(worker, how, now_ms);
+        int code = WIFEXITED(report.status) ? WEXITSTATUS(report.status) : 0;
+        note_failure(worker, how, code == SHIM_NOT_FOUND || code == SHIM_NOT_EXECUTABLE, now_ms);
     }
 }
 
@@ -146,7 +158,7 @@ static void start(struct worker *worker, int64_t now_ms)
     environment_close(&environment);
     if (check->command == nullptr) {
         failures_note_line(&check->failures, span_from_cstr(uv_strerror(error)));
-        note_failure(worker, "the check cannot be started", now_ms);
+        note_failure(worker, "the check cannot be started", true, now_ms);
     }
 }
 

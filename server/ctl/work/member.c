@@ -222,6 +222,7 @@ static void handle_leave(struct worker *worker, const struct transport_response 
         bool has_crashed = member->has_crashed;
         member_close(worker);
         member_init(worker);
+        member->follows_crash = has_crashed;
         member->awaits_process = has_crashed;
         member->retry_at_ms = clock_boottime_ms() + REJECTED_PAUSE_MS;
     }

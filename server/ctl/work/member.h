@@ -23,6 +23,7 @@ struct work_member {
     enum member_state state;
     bool has_joined;
     bool has_crashed;    /* see member_crash() */
+    bool follows_crash;  /* its predecessor has crashed */
     bool awaits_process; /* it follows a crash, and joins when a new process has connected */
     int64_t version;
 

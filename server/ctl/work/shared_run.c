@@ -121,6 +121,11 @@ static void set_stall_cause(struct work_task *task, const struct stall_cause *ca
 static bool must_wait(const struct work_task *task, int64_t now_ms)
 {
     const struct shared_process *process = &task->worker->process;
+    /* A copy would draw its shard from a healthy worker to a process that may not serve it. */
+    bool is_load = task->kind == TASK_WARMUP || task->kind == TASK_STANDBY;
+    if (is_load && !check_allows_success(task->worker)) {
+        return true;
+    }
     if (process->command != nullptr) {
         return !shared_process_is_available(task->worker) || channel_is_full(process->channel);
     }

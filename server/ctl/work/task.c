@@ -254,11 +254,8 @@ static int64_t healthy_at_ms(const struct work_task *task)
     if (!check_allows_success(task->worker)) {
         return INT64_MAX;
     }
-    /* The check of a shared process says nothing about the errors of one shard. */
-    const struct options *options = &task->worker->options;
-    bool is_checked =
-        options->check != NULL && (!options->has_all_shards || task->has_failed_check);
-    bool has_progress = is_checked || task->offset > task->started_offset;
+    /* A pass disproves only a failure of the check, and not a crash or an error of one shard. */
+    bool has_progress = task->has_failed_check || task->offset > task->started_offset;
     return task->started_ms + (has_progress ? HEALTHY_WITH_PROGRESS_MS : HEALTHY_MS);
 }
 

@@ -75,6 +75,26 @@ class Single(Checked):
         self.wait(lambda: self.sent("failures")[-1]["count"] == 0, "it is still failing")
         self.assertEqual(probe(), "ok\n")
 
+    def test_a_job_that_returns_starts_afresh(self):
+        worker = self.start_job()
+        self.recover()
+        self.fall_ill()
+        self.wait_sent("failures")
+        self.coordinator.assign({})
+        self.wait_sent("released")
+        self.coordinator.assign({A: 9})
+        worker.wait_log("offset=0 owner_epoch=9")
+        worker.wait_log("check_failed", count=worker.log().count("check_failed") + 3)
+        self.wait_heartbeats()
+        self.assertEqual({failure["owner_epoch"] for failure in self.sent("failures")}, {5})
+
+    def test_passes_do_not_hide_that_a_job_keeps_crashing(self):
+        self.start_job(script="sleep 5.5; exit 3", check="true")
+        self.wait(lambda: any(f["count"] > 1 for f in self.sent("failures")), "no series", 20)
+
+    def test_a_misspelt_check_is_a_warning_at_once(self):
+        self.start_job("--quiet", check="no-such-program").wait_log("WARN check_failed")
+
     def test_a_check_that_hangs_has_failed_and_is_killed(self):
         options = "--check-timeout=500ms", "--check-start-timeout=1ms"
         worker = self.start_job(*options, check='sleep 999 & echo $! >>"$T/hung"; wait')
@@ -158,7 +178,8 @@ class SharedProcess(Checked):
         self.wait(lambda: self.worker.log().count("joined") == 2, "it does not join")
         self.wait_heartbeats()
         failure = self.wait(lambda: node.of("heartbeat")[-1].body.get("failures"), "no error")[A]
-        self.assertEqual((failure["count"], failure["last_error"]), (2, ERROR))
+        self.assertEqual(failure["last_error"], ERROR)
+        self.assertGreaterEqual(failure["count"], 3, "the shard could not move")
         self.recover()
         self.wait(lambda: self.sent("failures")[-1]["count"] == 0, "it is still failing")
 
@@ -168,3 +189,13 @@ class SharedProcess(Checked):
         self.event("stop")
         self.fall_ill()
         self.event("stop", B)
+        self.wait(lambda: self.sent("released"), "the handover does not end", seconds=30)
+
+    def test_a_process_loads_no_copy_before_its_first_pass(self):
+        self.coordinator.prepare = {B: {"offset": 4, "text": ""}}
+        self.start({A: 5}, *self.options(), "--warm-up")
+        self.event("start")
+        self.worker.wait_log("check_failed", count=len(self.results()) + 3)
+        self.assertEqual(self.events("prepare"), [])
+        self.recover()
+        self.event("prepare", B)
