@@ -134,6 +134,9 @@ static bool keep(const struct chooser *chooser, const struct placed_shard *shard
     return false;
 }
 
+/* The shortest time after which the copies of an ejected member are looked at again. */
+constexpr int32_t EJECTED_REVIEW_MS = 10000;
+
 /* Each outgoing copy stands in for a slot that is empty. One that is ready also stands in for a
  * slot whose copy is not, until it is due. */
 static void keep_outgoing(const struct chooser *chooser,
@@ -161,7 +164,12 @@ static void keep_outgoing(const struct chooser *chooser,
     if (*count >= empty) {
         int64_t now_ms = run->job->placement->now_ms;
         bool has_deadline = copy->state == COPY_OUTGOING && copy->due_ms != PLAN_NEVER;
-        due_ms = has_deadline ? copy->due_ms : now_ms + prepare_ms;
+        if (run->members[member].is_ejected) {
+            /* An ejection ends by itself, so this wait needs no other limit. */
+            due_ms = now_ms + max(prepare_ms, EJECTED_REVIEW_MS);
+        } else {
+            due_ms = has_deadline ? copy->due_ms : now_ms + prepare_ms;
+        }
         if (!copy->is_ready || *count >= empty + loading || due_ms <= now_ms) {
             return;
         }

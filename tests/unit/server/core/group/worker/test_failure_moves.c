@@ -141,6 +141,8 @@ static void eject_while_the_others_load_nothing(void)
 Test(failure_moves, the_copies_of_an_ejected_member_stay_until_others_are_ready)
 {
     eject_while_the_others_load_nothing();
+    run(130000); /* two prepare timeouts */
+    cr_assert_eq(copies_on(A), 12);
     set_all(false, false);
     service_settle();
     cr_assert_eq(copies_on(A), 0);
