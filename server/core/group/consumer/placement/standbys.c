@@ -224,30 +224,28 @@ static void settled(void *ctx, struct deadline *deadline)
     runtime_mark_dirty(ctx, cg->runtime);
 }
 
-static void outgoing_expired(void *ctx, struct deadline *deadline)
-{
-    struct consumer_runtime *cg =
-        container_of(deadline, struct consumer_runtime, standbys.outgoing_due);
-    standbys_request(ctx, cg->runtime);
-}
-
 void standbys_init(struct standbys *standbys)
 {
-    deadline_init(&standbys->outgoing_due, outgoing_expired);
     deadline_init(&standbys->settled, settled);
 }
 
 void standbys_close(struct coordinator *c, struct standbys *standbys)
 {
-    deadline_clear(&c->deadlines, &standbys->outgoing_due);
     deadline_clear(&c->deadlines, &standbys->settled);
+}
+
+static void request_trial_by(struct coordinator *c, struct group_runtime *runtime, int64_t at_ms)
+{
+    struct deadline *due = &runtime->consumer->standbys.settled;
+    if (!deadline_is_set(due) || deadline_at_ms(&c->deadlines, due) > at_ms) {
+        deadline_set(&c->deadlines, due, at_ms);
+    }
 }
 
 void standbys_request(struct coordinator *c, struct group_runtime *runtime)
 {
-    struct deadline *due = &runtime->consumer->standbys.settled;
-    if (standbys_wanted(runtime->slot->committed) > 0 && !deadline_is_set(due)) {
-        deadline_set(&c->deadlines, due, c->now_ms + SETTLE_MS);
+    if (standbys_wanted(runtime->slot->committed) > 0) {
+        request_trial_by(c, runtime, c->now_ms + SETTLE_MS);
     }
 }
 
@@ -318,10 +316,11 @@ void standbys_install(struct coordinator *c,
                       const struct placement_plan *plan)
 {
     const struct group *group = runtime->slot->committed;
-    struct deadline *outgoing_due = &runtime->consumer->standbys.outgoing_due;
-    deadline_clear(&c->deadlines, outgoing_due);
-    if (plan != nullptr && plan->outgoing_due_ms != PLAN_NEVER) {
-        deadline_set(&c->deadlines, outgoing_due, plan->outgoing_due_ms);
+    bool has_outgoing = plan != nullptr && plan->outgoing_due_ms != PLAN_NEVER;
+    runtime->consumer->standbys.has_outgoing = has_outgoing;
+    if (has_outgoing) {
+        /* The deadlines of many copies cost one trial together, too. */
+        request_trial_by(c, runtime, max(plan->outgoing_due_ms, c->now_ms + SETTLE_MS));
     }
 
     if (!runtime->consumer->standbys.has_workers && standbys_wanted(group) == 0) {
@@ -424,7 +423,7 @@ static void update(struct coordinator *c,
 
         /* A job that runs has not seen this report, and may make a copy wait for it. */
         const struct consumer_runtime *cg = session->runtime->consumer;
-        bool may_be_awaited = deadline_is_set(&cg->standbys.outgoing_due) || cg->target_job != 0;
+        bool may_be_awaited = cg->standbys.has_outgoing || cg->target_job != 0;
         if (has_new_copy && may_be_awaited) {
             standbys_request(c, session->runtime);
         }

@@ -18,9 +18,9 @@ constexpr int64_t STANDBYS_FIRST_VERSION = 1;
 
 /* Of a group. */
 struct standbys {
-    struct deadline settled;      /* the announcements of a moment cost one trial together */
-    struct deadline outgoing_due; /* set while some copy waits for its successor */
+    struct deadline settled; /* the announcements of a moment cost one trial together */
     bool is_trial_due;
+    bool has_outgoing; /* some copy waits for its successor, at most until [settled] */
     bool has_workers; /* some session has had a struct standby_session */
 };
 
