@@ -79,11 +79,11 @@ struct consumer_runtime {
     struct deadline target_due;     /* the assignment interval is over */
     int64_t target_ms;              /* when that interval begins; INT64_MIN: there is none yet */
     int64_t joined_ms;              /* of the last join since then */
-    bool has_only_joins;            /* nothing else has bumped the epoch since then */
     int64_t target_began_ms;        /* when the computation of the next one began */
     uint64_t target_job;            /* job number, until the result is applied; 0: no job */
     struct job *building;           /* the job while its input is being copied; owned */
     struct job *target;             /* the finished job, until it is proposed; owned */
+    bool has_only_joins;            /* nothing else has bumped the epoch since [target_ms] */
     enum rebalance_cause requested; /* by target_request(); CAUSE_NONE: no request */
     uint64_t requested_for;         /* the member that is the cause of that request; 0: none */
 

@@ -52,9 +52,9 @@ struct plan_standbys {
 };
 
 struct placement_plan {
-    int32_t references;          /* counted in the event loop */
-    struct plan_member *members; /* in the order of the group */
+    int32_t references; /* counted in the event loop */
     int32_t members_count;
+    struct plan_member *members;    /* in the order of the group */
     int64_t warmup_due_ms;          /* the earliest incoming_due_ms, or PLAN_NEVER */
     int64_t outgoing_due_ms;        /* the earliest due_ms of the copies, or PLAN_NEVER */
     bool has_redirected_suspects;   /* it may be unbalanced until their strikes expire */

@@ -21,7 +21,7 @@ struct standbys {
     struct deadline settled; /* the announcements of a moment cost one trial together */
     bool is_trial_due;
     bool has_outgoing; /* some copy waits for its successor, at most until [settled] */
-    bool has_workers; /* some session has had a struct standby_session */
+    bool has_workers;  /* some session has had a struct standby_session */
 };
 
 void standbys_init(struct standbys *standbys);
