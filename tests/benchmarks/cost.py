@@ -31,6 +31,7 @@ import time
 from tests.benchmarks import status
 from tests.harness import groups, worker_api
 from tests.harness.cluster import Cluster
+from tests.harness.timing import wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent
 BUILD = HERE.parent.parent / ".build"
@@ -227,6 +228,9 @@ def measure_start(rosterd, directory, threshold):
         with groups.connect(cluster, 1, MAX_WAIT_S) as client:
             for n in range(TIMES):
                 assert set(client.commit(f"group-{n}", offsets).values()) == {0}
+        if threshold == SNAPSHOT_BYTES:  # A stop cancels a snapshot that is still being written.
+            log = cluster.log(1)
+            wait_until(lambda: "raftlog_snapshot_taken" in log.read_text(), 20, "no snapshot")
         cluster.kill(1, signal.SIGTERM)
         toggles = " ".join(f"--toggle-collect={name}" for name in STARTING)
         counter = Instructions(f"{toggles} {rosterd}", directory)
