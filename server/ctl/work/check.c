@@ -51,9 +51,7 @@ static void stop_work(struct worker *worker, int64_t now_ms)
 static void show_error(struct worker *worker)
 {
     for (struct work_task *task = worker->tasks; task != nullptr; task = task->next) {
-        /* A job of --single that has been away meanwhile starts afresh. */
-        bool is_affected = worker->options.has_all_shards || task->has_failed_check;
-        if (task->kind != TASK_WORK || task->state != TASK_RUNNING || !is_affected) {
+        if (task->kind != TASK_WORK || task->state != TASK_RUNNING) {
             continue;
         }
         struct failures *failures = &task->failures;

@@ -281,19 +281,16 @@ static void handle_crash(struct worker *worker, int64_t now_ms)
 {
     bool is_repeated = now_ms < worker->process.crash_counts_until_ms;
     worker->process.crash_counts_until_ms = INT64_MAX; /* until check_health() */
-    /* There is nothing to take over, and a new member would not be drained if this one is. */
-    if (json_object_size(worker->assignment) == 0) {
-        return;
-    }
     /* No response tells whether the standbys of our own shards are ready, but only that the group
      * has standbys. If none is ready, the shards start as cold as they would have here. */
-    bool may_have_standbys = worker->standby.version != 0;
+    bool has_shards = json_object_size(worker->assignment) > 0;
+    bool may_have_standbys = has_shards && worker->standby.version != 0;
     if (may_have_standbys || is_repeated) {
         member_crash(worker);
     }
     /* The shards now have back-offs of their own, which end at different times. If ours outlasted
      * them, a lone worker would start them all together again. */
-    if (worker->member.has_crashed) {
+    if (worker->member.has_crashed && has_shards) {
         backoff_reset(&worker->process.restarts);
     }
 }

@@ -75,19 +75,6 @@ class Single(Checked):
         self.wait(lambda: self.sent("failures")[-1]["count"] == 0, "it is still failing")
         self.assertEqual(probe(), "ok\n")
 
-    def test_a_job_that_returns_starts_afresh(self):
-        worker = self.start_job()
-        self.recover()
-        self.fall_ill()
-        self.wait_sent("failures")
-        self.coordinator.assign({})
-        self.wait_sent("released")
-        self.coordinator.assign({A: 9})
-        worker.wait_log("offset=0 owner_epoch=9")
-        worker.wait_log("check_failed", count=worker.log().count("check_failed") + 3)
-        self.wait_heartbeats()
-        self.assertEqual({failure["owner_epoch"] for failure in self.sent("failures")}, {5})
-
     def test_passes_do_not_hide_that_a_job_keeps_crashing(self):
         self.start_job(script="sleep 5.5; exit 3", check="true")
         self.wait(lambda: any(f["count"] > 1 for f in self.sent("failures")), "no series", 20)

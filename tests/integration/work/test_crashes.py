@@ -87,13 +87,6 @@ class Crashes(AllShards):
             self.event("start", number=number)
         self.assertEqual(re.findall(r"command_failed .* pause_ms=(\d+)", worker.log()), ["500"] * 3)
 
-    def test_a_member_without_shards_stays(self):
-        """An operator may have drained it."""
-        worker = self.start({}, script="sleep 0.1; exit 3")
-        worker.wait_log("joined")
-        worker.wait_log("command_failed", count=worker.log().count("command_failed") + 3)
-        self.assertEqual((self.leaves(), len(self.members())), ([], 1))
-
     def test_the_status_0_is_no_crash(self):
         self.start_with_standbys(script='head -n 1 >>"$T/events"')
         self.event("start", number=3)
